@@ -28,7 +28,8 @@ internal sealed record Backend(ServerConnection Server, MilvusClient Outside, Em
                 screen.Info($"Server   {server.Address}, {server.Description}, version {await server.Client.GetVersionAsync(ct)}");
                 screen.Info($"Model    {embedder.Description}");
                 using var outside = server.Connect();
-                using var writer = options.ChatUrl is { } url ? AnswerWriter.Connect(endpoints, url, options.ChatModel) : null;
+                var limits = new WriterLimits(options.ChatLength, TimeSpan.FromSeconds(options.ChatTimeoutSeconds));
+                using var writer = options.ChatUrl is { } url ? AnswerWriter.Connect(endpoints, url, options.ChatModel, limits) : null;
                 using var crossEncoder = CrossEncoder.Load(Environment.ProcessorCount);
                 var answerer = new Answerer(embedder, crossEncoder, options.Passages, options.Calibrate ? 0 : options.Threshold, writer);
                 await use(new Backend(server, outside, embedder, answerer));
@@ -46,7 +47,8 @@ internal sealed record Backend(ServerConnection Server, MilvusClient Outside, Em
     {
         if (options.EmbeddingsUrl is { } url)
         {
-            return await Embedder.RemoteAsync(endpoints, url, options.EmbeddingsModel, options.EmbeddingsBatch, ct);
+            return await Embedder.RemoteAsync(
+                endpoints, url, options.EmbeddingsModel, options.EmbeddingsBatch, ct, options.QueryPrefix, options.PassagePrefix);
         }
         return await Task.Run(() => Embedder.BuiltIn(Environment.ProcessorCount), ct);
     }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using MiniMilvus.Client;
+using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Web;
 
 namespace MiniMilvus.Rag;
@@ -30,12 +31,17 @@ internal sealed record RagOptions
     public Uri? EmbeddingsUrl { get; init; }
     public string EmbeddingsModel { get; init; } = "text-embedding-3-small";
     public int EmbeddingsBatch { get; init; } = DefaultEmbeddingsBatch;
+    public string QueryPrefix { get; init; } = "";
+    public string PassagePrefix { get; init; } = "";
     public Uri? ChatUrl { get; init; }
     public string ChatModel { get; init; } = "gpt-4o-mini";
+    public int ChatLength { get; init; } = WriterLimits.Default.Chars;
+    public int ChatTimeoutSeconds { get; init; } = (int)WriterLimits.Default.Silence.TotalSeconds;
     public bool AllowOtherAccounts { get; init; }
     public bool Plain { get; init; }
     public string WorkingFolder { get; init; } = Environment.CurrentDirectory;
-    internal (double?, int, Uri?, string) Answering => (Threshold, Passages, ChatUrl, ChatModel);
+    internal (double?, int, Uri?, string, int, int) Answering => (Threshold, Passages, ChatUrl, ChatModel, ChatLength, ChatTimeoutSeconds);
+    internal (Uri?, string, string, string) Embedding => (EmbeddingsUrl, EmbeddingsModel, QueryPrefix, PassagePrefix);
 
     /// <summary>An earlier owner of the store has already applied these options.</summary>
     public bool IsFailover { get; init; }
@@ -112,7 +118,7 @@ internal sealed record RagOptions
         var refit = new Option<bool>("--refit") { Description = "Embed everything again." };
         var passages = new Option<int>("--passages")
         {
-            Description = "Candidate passages from vector search; full-text search adds two fifths as many, and all are reranked.",
+            Description = "The sentences of this many hits of the hybrid search, and of two fifths more, are reranked.",
             DefaultValueFactory = _ => 50,
         };
         var threshold = new Option<double?>("--threshold")
@@ -134,7 +140,15 @@ internal sealed record RagOptions
         var embeddingsBatch = new Option<int>("--embeddings-batch")
         {
             Description = "Texts per request to that endpoint; some servers accept only 10 or 32.",
-            DefaultValueFactory = _ => DefaultEmbeddingsBatch, CustomParser = ParseBatchSize,
+            DefaultValueFactory = _ => DefaultEmbeddingsBatch, CustomParser = ParseCount,
+        };
+        var queryPrefix = new Option<string>("--query-prefix")
+        {
+            Description = "Text that this model expects before a question, such as \"query: \".", DefaultValueFactory = _ => "",
+        };
+        var passagePrefix = new Option<string>("--passage-prefix")
+        {
+            Description = "The same before a passage. Changing it embeds everything again.", DefaultValueFactory = _ => "",
         };
         var chatUrl = new Option<Uri?>("--chat-url")
         {
@@ -143,16 +157,34 @@ internal sealed record RagOptions
             CustomParser = ParseAddress,
         };
         var chatModel = new Option<string>("--chat-model") { Description = "Its model.", DefaultValueFactory = _ => "gpt-4o-mini" };
+        var chatLength = new Option<int>("--chat-length")
+        {
+            Description = "Characters after which a written answer is cut off.",
+            DefaultValueFactory = _ => WriterLimits.Default.Chars, CustomParser = ParseCount,
+        };
+        var chatTimeout = new Option<int>("--chat-timeout")
+        {
+            Description = "Seconds for which the language model may send nothing.",
+            DefaultValueFactory = _ => (int)WriterLimits.Default.Silence.TotalSeconds, CustomParser = ParseCount,
+        };
         var plain = new Option<bool>("--plain") { Description = "Plain text without colors, as when output is piped." };
         var root = new RootCommand("Ask your documents questions: retrieval-augmented generation on MiniMilvus, offline.");
         foreach (var option in new Option[]
         {
             ask, mcp, documents, remove, eval, evalFolder, calibrate, data, address, serverPort, port, noPage, collection, refit, passages,
-            threshold, embeddingsUrl, embeddingsModel, embeddingsBatch, chatUrl, chatModel, plain, allowOthers,
+            threshold, embeddingsUrl, embeddingsModel, embeddingsBatch, queryPrefix, passagePrefix, chatUrl, chatModel, chatLength,
+            chatTimeout, plain, allowOthers,
         })
         {
             root.Options.Add(option);
         }
+        root.Validators.Add(result =>
+        {
+            if (result.GetResult(embeddingsUrl) is null && $"{result.GetValue(queryPrefix)}{result.GetValue(passagePrefix)}".Length > 0)
+            {
+                result.AddError("--query-prefix and --passage-prefix need --embeddings-url; the built-in model takes no prefix.");
+            }
+        });
         root.SetAction((parsed, ct) => run(
             new RagOptions
             {
@@ -174,6 +206,10 @@ internal sealed record RagOptions
                 EmbeddingsUrl = parsed.GetValue(embeddingsUrl),
                 EmbeddingsModel = parsed.GetValue(embeddingsModel)!,
                 EmbeddingsBatch = parsed.GetValue(embeddingsBatch),
+                QueryPrefix = parsed.GetValue(queryPrefix)!,
+                PassagePrefix = parsed.GetValue(passagePrefix)!,
+                ChatLength = parsed.GetValue(chatLength),
+                ChatTimeoutSeconds = parsed.GetValue(chatTimeout),
                 ChatUrl = parsed.GetValue(chatUrl),
                 ChatModel = parsed.GetValue(chatModel)!,
                 AllowOtherAccounts = parsed.GetValue(allowOthers),
@@ -197,12 +233,12 @@ internal sealed record RagOptions
         return null;
     }
 
-    private static int ParseBatchSize(ArgumentResult result)
+    private static int ParseCount(ArgumentResult result)
     {
         var text = result.Tokens[0].Value;
-        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var size) || size < 1)
+        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var size) || size is < 1 or > 1_000_000)
         {
-            result.AddError($"--embeddings-batch must be a whole number of at least 1, like 32; found \"{text}\".");
+            result.AddError($"{result.Argument.Name} must be a whole number from 1 to 1000000, like 32; found \"{text}\".");
         }
         return size;
     }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Endpoints;
@@ -87,7 +88,7 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         using var embedder = await OpenEmbedderAsync();
         _mock.Reply(429, "slow down", retryAfter: "60");
         ReplyWithChat("Ten seconds [1].");
-        Assert.Equal("Ten seconds [1].", (await WriteAsync()).Answer.Written);
+        Assert.Equal("Ten seconds [1].", (await WriteAsync()).Written);
         Assert.Equal([TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(60)], _time.Waits);
         Assert.Equal(["127.0.0.1 is busy; retrying in 60 s.", "127.0.0.1 is busy; retrying in 60 s."], _warnings);
     }
@@ -120,7 +121,7 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         ReplyWithEmbeddings(1);
         using var embedder = await Embedder.RemoteAsync(_endpoints, address, "tiny", 64, default);
         ReplyWithChat("Ten seconds [1].");
-        using var writer = AnswerWriter.Connect(_endpoints, address, "tiny");
+        using var writer = AnswerWriter.Connect(_endpoints, address, "tiny", WriterLimits.Default);
         await WriteAsync(writer);
         Assert.Equal(
             ["/openai/tiny/embeddings?api-version=2024-10-21", "/openai/tiny/chat/completions?api-version=2024-10-21"],
@@ -163,8 +164,8 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
     public async Task Language_model_writes_the_answer_from_the_quotes()
     {
         ReplyWithChat("Ten seconds [1].");
-        var (answer, notice) = await WriteAsync();
-        Assert.Equal(("Ten seconds [1].", true, null), (answer.Written, answer.IsKnown, notice));
+        var answer = await WriteAsync();
+        Assert.Equal(("Ten seconds [1].", true, null), (answer.Written, answer.IsKnown, answer.Notice));
         var (target, key, body) = _mock.Requests.Single();
         Assert.Equal(("/v1/chat/completions", "Bearer secret", "tiny"), (target, key, body.GetProperty("model").GetString()));
         var prompt = body.GetProperty("messages")[1].GetProperty("content").ToString();
@@ -178,42 +179,66 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         _mock.Reply(400, new { error = new { message = "Unsupported value: only the default is supported.", param = "temperature" } });
         ReplyWithChat("Ten seconds [1].");
         ReplyWithChat("Ten [1].");
-        using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny");
-        Assert.Equal("Ten seconds [1].", (await WriteAsync(writer)).Answer.Written);
-        Assert.Equal("Ten [1].", (await WriteAsync(writer)).Answer.Written);
+        using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny", WriterLimits.Default);
+        Assert.Equal("Ten seconds [1].", (await WriteAsync(writer)).Written);
+        Assert.Equal("Ten [1].", (await WriteAsync(writer)).Written);
         Assert.Equal([true, false, false], _mock.Requests.Select(r => r.Body.TryGetProperty("temperature", out _)));
     }
 
-    /// <summary>Typed sentences all have the same source, path and offset.</summary>
     [Fact]
-    public async Task Language_model_receives_each_quoted_typed_sentence()
+    public async Task Endpoint_that_cannot_stream_is_asked_for_whole_answers()
     {
-        ReplyWithChat("Five [2].");
-        var notes = new[] { "The key of the boat house hangs behind the barometer.", "Ring five times." }.Select((text, i) =>
-            new Candidate(new StoredPassage($"{i}", "", "", CarryOver.Note(text), 1), 0)).ToList();
-        var quotes = notes.Select((note, i) => QuoteRange.Around(note).ToQuote(i + 1));
-        using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny");
-        await writer.WriteAsync("How often?", new Answer(true, 1, [.. quotes], null, null, default), notes, default);
-        var prompt = _mock.Requests.Single().Body.GetProperty("messages")[1].GetProperty("content").ToString();
-        Assert.Matches(@"(?s)\[1\].*behind the barometer.*\[2\].*Ring five times", prompt);
+        var message = new { role = "assistant", content = "Ten [1]." };
+        var whole = new { id = "1", created = 1, model = "tiny", choices = new[] { new { index = 0, finish_reason = "stop", message } } };
+        Array.ForEach([whole, whole, whole], reply => _mock.Reply(200, reply));
+        using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny", WriterLimits.Default);
+        Assert.Equal(("Ten [1].", "Ten [1]."), ((await WriteAsync(writer)).Written, (await WriteAsync(writer)).Written));
+        Assert.Equal([true, false, false], _mock.Requests.Select(r => r.Body.TryGetProperty("stream", out _)));
+    }
+
+    [Fact]
+    public async Task Text_that_is_too_long_is_embedded_in_halves_without_retries()
+    {
+        using var embedder = await OpenEmbedderAsync();
+        _mock.Reply(500, "input is too large to process");
+        ReplyWithEmbeddings(1);
+        _mock.Reply(500, "input is too large to process");
+        ReplyWithEmbeddings(1);
+        _mock.Reply(200, new { data = new[] { new { index = 0, embedding = (float[])[0, 1] } } });
+        var vectors = await embedder.EmbedAsync(["short", new string('x', 40)], default);
+        Assert.Equal([1, 0, 0.71, 0.71], vectors.SelectMany(v => v.ToArray()).Select(value => Math.Round(value, 2)));
+        Assert.Equal([5, 40, 5, 40, 20, 20], SentTexts().Select(text => text.Length));
+    }
+
+    [Fact]
+    public async Task Prefixes_are_sent_and_the_probe_reveals_a_model_that_changes_while_it_is_in_use()
+    {
+        Array.ForEach([1, 2, 2], ReplyWithEmbeddings);
+        using var embedder = await Embedder.RemoteAsync(_endpoints, _mock.Address, "tiny", 64, default, "query: ", "passage: ");
+        await embedder.EmbedAsync("a", default);
+        Assert.Single(await embedder.EmbedAsync(["b"], default));
+        Assert.Equal(["query: a", "passage: b"], SentTexts().Where(text => text != ModelProbe.Text));
+        _mock.Reply(200, new { data = Enumerable.Range(0, 2).Select(index => new { index, embedding = (float[])[0, 1] }) });
+        var error = await Assert.ThrowsAnyAsync<Exception>(() => embedder.EmbedAsync("a", default));
+        Assert.StartsWith("The embedding model has changed", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Best_quote_is_shown_as_unsure_if_the_language_model_finds_no_answer()
     {
         ReplyWithChat("I don't know.");
-        var (answer, notice) = await WriteAsync();
+        var answer = await WriteAsync();
         Assert.Equal((true, true, null, Sentence), (answer.IsKnown, answer.IsUnsure, answer.Written, answer.Quotes.Single().Text));
-        Assert.Equal($"tiny at {_mock.Address} found no answer in the passages.", notice);
+        Assert.Equal($"tiny at {_mock.Address} found no answer in the passages.", answer.Notice);
     }
 
     [Fact]
     public async Task Quotes_are_the_answer_if_the_language_model_fails()
     {
         _mock.Reply(400, "no such model");
-        var (answer, notice) = await WriteAsync();
+        var answer = await WriteAsync();
         Assert.Equal((null, 1), (answer.Written, answer.Quotes.Length));
-        Assert.Equal($"tiny at {_mock.Address} wrote no answer: HTTP 400: no such model", notice);
+        Assert.Equal($"tiny at {_mock.Address} wrote no answer: HTTP 400: no such model", answer.Notice);
         Assert.Single(_mock.Requests);
     }
 
@@ -222,32 +247,37 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         ReplyWithEmbeddings(1);
         var embedder = await Embedder.RemoteAsync(_endpoints, _mock.Address, "tiny", batchSize, default);
         _mock.Requests.Clear();
-        return embedder;
+        return embedder with { Probe = null };
     }
 
-    private async Task<(Answer Answer, string? Notice)> WriteAsync()
+    private IEnumerable<string> SentTexts() =>
+        _mock.Requests.SelectMany(r => r.Body.GetProperty("input").EnumerateArray()).Select(text => text.GetString()!);
+
+    private async Task<Answer> WriteAsync()
     {
-        using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny");
+        using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny", WriterLimits.Default);
         return await WriteAsync(writer);
     }
 
-    private static Task<(Answer Answer, string? Notice)> WriteAsync(AnswerWriter writer)
+    private static Task<Answer> WriteAsync(AnswerWriter writer)
     {
         var passage = new Passage(0, "Heater", 0, Sentence, [new Unit(0, Sentence.Length, TextBlockKind.Paragraph, null, 1)], []);
         var stored = new StoredPassage("1", "s", "heater.md", passage, 1);
         var candidate = new Candidate(stored, 0);
         var quote = QuoteRange.Around(candidate).ToQuote(1);
-        return writer.WriteAsync("How long?", new Answer(true, 1, [quote], null, null, default), [candidate], default);
+        var prompt = Prompt.Of("How long?", Prompt.Select([quote], [stored]), []);
+        var context = new AnswerContext("How long?", false, new Conversation("", [], []).Add("How long?")) { Prompt = prompt };
+        return writer.WriteAsync(new Answer(true, 1, [quote], null, null, default) { Context = context }, onText: null, default);
     }
 
     private void ReplyWithEmbeddings(int count) =>
         _mock.Reply(200, new { data = Enumerable.Range(0, count).Select(index => new { index, embedding = (float[])[1, 0] }) });
 
-    private void ReplyWithChat(string text) => _mock.Reply(200, new
+    private void ReplyWithChat(string text) => _mock.Reply(200, "data: " + JsonSerializer.Serialize(new
     {
-        id = "1", @object = "chat.completion", created = 1, model = "tiny",
-        choices = new[] { new { index = 0, finish_reason = "stop", message = new { role = "assistant", content = text } } },
-    });
+        id = "1", @object = "chat.completion.chunk", created = 1, model = "tiny",
+        choices = new[] { new { index = 0, finish_reason = "stop", delta = new { role = "assistant", content = text } } },
+    }) + "\n\ndata: [DONE]\n\n");
 
     /// <summary>Records how long each timer should wait, and fires it at once.</summary>
     private sealed class InstantTime : TimeProvider

@@ -39,7 +39,9 @@ internal sealed class MockEndpoint : IAsyncDisposable
         var body = await JsonSerializer.DeserializeAsync<JsonElement>(request.Body);
         Requests.Enqueue((request.Path + request.QueryString, request.Headers.Authorization, body));
         var reply = _replies.TryDequeue(out var next) ? next : (Status: 404, Body: "unexpected request", RetryAfter: null);
-        (response.StatusCode, response.ContentType, response.Headers.RetryAfter) = (reply.Status, "application/json", reply.RetryAfter);
+        (response.StatusCode, response.ContentType, response.Headers.RetryAfter) =
+            (reply.Status, reply.Body.StartsWith("data:", StringComparison.Ordinal) ? "text/event-stream" : "application/json",
+                reply.RetryAfter);
         await response.WriteAsync(reply.Body);
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Reading;
 
@@ -28,6 +29,9 @@ internal sealed class FakeLibrary : ILibrary
 
     /// <summary>Applied to every answer.</summary>
     public Func<Answer, Answer> Amend { get; set; } = answer => answer;
+
+    /// <summary>A language model: it reports its text so far, and returns the whole.</summary>
+    public Func<Func<string, Task>, CancellationToken, Task<string>>? Model { get; set; }
 
     /// <summary>Indexing waits for this task before the last file.</summary>
     public Task Reading { get; set; } = Task.CompletedTask;
@@ -115,6 +119,18 @@ internal sealed class FakeLibrary : ILibrary
         var nearest = right.Length > 0 ? null : quotes.FirstOrDefault().Quote;
         return Task.FromResult(Amend(new Answer(right.Length > 0, right.Length, right, null, nearest, timing)));
     }
+
+    public async Task<Answer> QuoteAsync(string question, Conversation? earlier, CancellationToken ct)
+    {
+        var isFollowUp = earlier is not null && question.EndsWith(" it?", StringComparison.Ordinal);
+        var answer = await AskAsync(isFollowUp ? earlier!.Subject : question, ct);
+        var context = new AnswerContext(question, isFollowUp, isFollowUp ? earlier! : new(question, [], []));
+        var passage = new Quote(2, "m", "manual.md", "", "line 1", 0, 24, "# The coffee tastes sour");
+        return answer with { Context = Model is null ? context : context with { Passages = [passage], Prompt = [new("user", question)] } };
+    }
+
+    public async Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct) =>
+        Model is null ? quoted : quoted with { Written = await Model(onText!, ct) };
 
     public Task<NoteReceipt> AddNoteAsync(string sentence, CancellationToken ct)
     {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.Text.RegularExpressions;
 using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Passages;
@@ -9,7 +10,7 @@ namespace MiniMilvus.Rag.Passages;
 /// between two anchors is located by matching the text around it. The slices partition the source, so an imprecise boundary moves text
 /// to a neighboring passage but cannot lose it.
 /// </summary>
-internal static class SourceAlignment
+internal static partial class SourceAlignment
 {
     /// <summary>The rest of a longer slice, such as a script or an inline image, goes into passages without clean text.</summary>
     public const int SliceCharsMax = 4_000;
@@ -44,6 +45,10 @@ internal static class SourceAlignment
         void Add(Passage passage, int end)
         {
             var slice = text[at..(end - at > SliceCharsMax ? BreakBefore(text, at + SliceCharsMax, at + (SliceCharsMax / 2)) : end)];
+            if (end - at > SliceCharsMax && passage.Text.Length > 0 && InlineData().Match(slice) is { Success: true } data)
+            {
+                slice = slice[..(data.Index + data.Length)];
+            }
             passages.Add(passage with
             {
                 Ordinal = passages.Count, Start = at, Text = slice, CleanStart = passage.Start, CleanText = passage.Text,
@@ -132,4 +137,7 @@ internal static class SourceAlignment
         var last = range.LastIndexOf('\n') is >= 0 and var lineEnd ? lineEnd : range.LastIndexOfAny(WordSeparators);
         return last >= 0 ? min + last + 1 : at < text.Length && char.IsLowSurrogate(text[at]) ? at - 1 : at;
     }
+
+    [GeneratedRegex(";base64,(?=[A-Za-z0-9+/]{200})")]
+    private static partial Regex InlineData();
 }

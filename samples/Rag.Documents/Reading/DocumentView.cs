@@ -13,7 +13,7 @@ public sealed record DocumentView(string Title, string Text, ImmutableArray<Text
     /// <summary>Whether <see cref="Text"/> is the file itself, with the same line numbers.</summary>
     public bool IsVerbatim { get; init; }
 
-    /// <summary>The YAML front matter. Nested keys are joined by dots, and a list has one value per item.</summary>
+    /// <summary>The YAML front matter and inline #tags. Nested keys are joined by dots, and a list has one value per item.</summary>
     public IReadOnlyDictionary<string, ImmutableArray<string>> Properties { get; init; } =
         ImmutableDictionary<string, ImmutableArray<string>>.Empty;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 using Markdig;
 using Markdig.Extensions.Tables;
 using Markdig.Extensions.Yaml;
@@ -9,7 +10,7 @@ using Markdig.Syntax.Inlines;
 namespace MiniMilvus.Rag.Reading;
 
 /// <summary>Reads Markdown. The clean text is the front matter and the rendered text.</summary>
-internal static class MarkdownReader
+internal static partial class MarkdownReader
 {
     private static readonly MarkdownPipeline Pipeline = new MarkdownPipelineBuilder()
         .UsePipeTables().UseGridTables().UseYamlFrontMatter().UseEmphasisExtras()
@@ -33,6 +34,11 @@ internal static class MarkdownReader
         foreach (var block in blocks)
         {
             Add(document, block, TextBlockKind.Paragraph);
+        }
+        var tags = blocks.Descendants<ParagraphBlock>().SelectMany(paragraph => TagsIn(paragraph.Inline)).Distinct().ToList();
+        if (tags.Count > 0)
+        {
+            properties["tags"] = [.. properties.GetValueOrDefault("tags", []).Union(tags)];
         }
         return document.Build() with { Properties = properties };
     }
@@ -87,6 +93,14 @@ internal static class MarkdownReader
         block is ListItemBlock { Parent: ListBlock { IsOrdered: true }, Order: var order }
             ? string.Create(CultureInfo.InvariantCulture, $"{order}. ")
             : "";
+
+    /// <summary>Tags such as <c>#tax</c> in running text, but not in code or links.</summary>
+    private static IEnumerable<string> TagsIn(ContainerInline? inline) =>
+        Tag().Matches(string.Concat(inline?.Select(part => part is LiteralInline or EmphasisInline ? Text(part) : " ") ?? []))
+            .Select(tag => tag.Groups[1].Value).Where(tag => tag.Any(char.IsLetter));
+
+    [GeneratedRegex(@"(?<!\S)#([\w/-]+)")]
+    private static partial Regex Tag();
 
     private static string Text(TableCell cell) => string.Join(' ', cell.Descendants<LeafBlock>().Select(b => Text(b.Inline)));
 

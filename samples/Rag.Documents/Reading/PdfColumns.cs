@@ -1,8 +1,8 @@
 namespace MiniMilvus.Rag.Reading;
 
 /// <summary>
-/// Brings a page whose text stands in two columns into the order in which it is read: down the left column first. What goes across the
-/// page, a heading, a table, ends the columns above it.
+/// Puts the lines of a page with columns into reading order. The leftmost column is split off, and the rest is treated like a page. A
+/// heading or table that spans the columns ends those above it.
 /// </summary>
 internal static class PdfColumns
 {
@@ -26,7 +26,7 @@ internal static class PdfColumns
         {
             if (across.Contains(line) || (i + 1 < lines.Count && across.Contains(lines[i + 1]) && IsHeadingOf(line, lines[i + 1], edge)))
             {
-                ordered.AddRange(right);
+                ordered.AddRange(InOrder(right));
                 right.Clear();
                 ordered.Add(line);
                 continue;
@@ -34,7 +34,7 @@ internal static class PdfColumns
             AddPart(ordered, line, line.Cells.Where(c => c.Left < edge), columnRight: edge);
             AddPart(right, line, line.Cells.Where(c => c.Left >= edge), columnRight: null);
         }
-        ordered.AddRange(right);
+        ordered.AddRange(InOrder(right));
         return ordered;
     }
 

@@ -15,7 +15,7 @@ internal sealed record PdfLine(int Page, double Baseline, double Size, bool IsBo
     public double Right => Cells[^1].Right;
     public string Text { get; } = string.Join(' ', Cells.Select(c => c.Text));
 
-    /// <summary>Where its column ends, on a page that has two.</summary>
+    /// <summary>Where its column ends, if another one follows.</summary>
     public double? ColumnRight { get; init; }
 
     /// <summary>The lines of a page from top to bottom. A line spans all columns.</summary>
@@ -58,18 +58,45 @@ internal sealed record PdfLine(int Page, double Baseline, double Size, bool IsBo
             if (cells.Count > 0 && left - cells[^1].Right < CellGap * Math.Min(size, cells[^1].Size)
                 && !rules.IsBetween(cells[^1].Right, left, words[0].Y))
             {
-                var last = cells[^1];
-                cells[^1] = new PdfCell(
-                    last.Left, Math.Max(last.Right, right), last.Baseline, PdfLineJoiner.JoinWords(last.Text, word.Text), last.Words + 1,
-                    Math.Max(last.Size, size), last.IsBold && isBold);
+                cells[^1] = Join(cells[^1], new PdfCell(left, right, baseline, word.Text, 1, size, isBold));
             }
             else
             {
                 cells.Add(new PdfCell(left, right, baseline, word.Text, 1, size, isBold));
             }
         }
-        return Of(page, cells);
+        return Of(page, JoinStretched(cells));
     }
+
+    /// <summary>
+    /// A justified line of a narrow column can have gaps as wide as those of a table. They are all equal, whereas the gaps of a table
+    /// depend on the width of its words.
+    /// </summary>
+    private static List<PdfCell> JoinStretched(List<PdfCell> cells)
+    {
+        const double equalMax = 0.4, gapMax = 5;
+        var joined = new List<PdfCell>();
+        for (int first = 0, last = 0; first < cells.Count; first = ++last)
+        {
+            while (last + 1 < cells.Count && cells[last].Words + cells[last + 1].Words == 2 && GapAfter(last) < gapMax * cells[last].Size
+                && Math.Abs(GapAfter(last) - GapAfter(first)) < equalMax)
+            {
+                last++;
+            }
+            var run = cells[first..(last + 1)];
+            var isStretched = run.Count > 2 && run.SkipLast(1).Max(Width) - run.SkipLast(1).Min(Width) > 2 * equalMax;
+            joined.Add(isStretched ? run.Aggregate(Join) : cells[last = first]);
+        }
+        return joined;
+
+        double GapAfter(int cell) => cells[cell + 1].Left - cells[cell].Right;
+
+        static double Width(PdfCell cell) => cell.Right - cell.Left;
+    }
+
+    private static PdfCell Join(PdfCell left, PdfCell right) => new(
+        left.Left, Math.Max(left.Right, right.Right), left.Baseline, PdfLineJoiner.JoinWords(left.Text, right.Text),
+        left.Words + right.Words, Math.Max(left.Size, right.Size), left.IsBold && right.IsBold);
 
     // An accent without width may be raised.
     private static double BaselineOf(Word word) => (word.Letters.FirstOrDefault(l => l.Width > 0) ?? word.Letters[0]).StartBaseLine.Y;

@@ -27,28 +27,59 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
 
     private readonly Ranker _ranker = new(embedder, crossEncoder);
 
-    /// <returns>The answer, and all sentences that were considered, best first.</returns>
-    public async Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> AnswerAsync(
-        string text, PassageStore store, IEnumerable<string> sources, CancellationToken ct)
+    /// <summary>How many hits have their sentences ranked, for a value of <c>--passages</c>.</summary>
+    public static int RankedPassages(int passages) => passages + Math.Max(1, passages * 2 / 5);
+
+    /// <param name="earlier">The client's <see cref="AnswerContext.Conversation"/>.</param>
+    /// <returns>The answer without a language model's text, and all sentences that were considered, best first.</returns>
+    public async Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> QuoteAsync(
+        string text, Conversation? earlier, PassageStore store, IEnumerable<string> sources, CancellationToken ct)
     {
         CheckLength(text);
-        var start = Stopwatch.GetTimestamp();
-        var vector = await embedder.EmbedAsync(text, ct);
-        var words = Question.SearchTextOf(text);
-        var embedded = Stopwatch.GetTimestamp();
-        var found = await store.FindAsync(vector, words, sources, passages, ct);
-        var searched = Stopwatch.GetTimestamp();
-        var question = Question.Of(text, found, embedder.IsBuiltIn);
-        var ranking = await _ranker.RankAsync(question, vector, found, ct);
+        earlier?.Check();
+        var (start, embedding, searching) = (Stopwatch.GetTimestamp(), TimeSpan.Zero, TimeSpan.Zero);
+        var searched = sources.Prepend("").ToList();
+        var (reading, isFollowUp) = await FollowUp.ResolveAsync(text, earlier?.Subject ?? "", RetrieveAsync);
+        var question = Question.Of(reading.Query, reading.Hits, embedder.IsBuiltIn);
+        // A copy under another name is ranked too, because the question may name that file.
+        var distinct = reading.Hits.DistinctBy(hit => (hit.Passage.Heading, hit.Content));
+        var ranking = await _ranker.RankAsync(question, reading.Vector, [.. distinct], ct);
         var answer = Compose(question, ranking);
+        var history = isFollowUp ? await earlier!.WithoutWithdrawnAsync(ids => store.ServesAllAsync(ids, searched, ct)) : null;
+        var subject = history?.Subject ?? FollowUp.SubjectOf(text, answer.Quotes.FirstOrDefault());
+        var context = new AnswerContext(reading.Query, isFollowUp, (history ?? new(subject, [], [])).Add(text));
         if (answer.IsKnown && writer is not null)
         {
-            var (written, notice) = await writer.WriteAsync(text, answer, ranking, ct);
-            answer = written.WithNotice(notice);
+            var given = Prompt.Select(answer.Quotes, reading.Hits);
+            context = context with
+            {
+                Passages = [.. given.Select(p => p.Citation)], Prompt = Prompt.Of(text, given, history?.Turns ?? []),
+                Conversation = context.Conversation.Including(given.Select(p => p.Hit.Id)),
+            };
         }
-        var timing = new AnswerTiming(
-            Stopwatch.GetElapsedTime(start, embedded), Stopwatch.GetElapsedTime(embedded, searched), Stopwatch.GetElapsedTime(searched));
-        return (answer with { Timing = timing }, ranking);
+        var timing = new AnswerTiming(embedding, searching, Stopwatch.GetElapsedTime(start) - embedding - searching);
+        return (answer with { Timing = timing, Context = context }, ranking);
+
+        async Task<Retrieval> RetrieveAsync(string query)
+        {
+            var began = Stopwatch.GetTimestamp();
+            var vector = await embedder.EmbedAsync(query, ct);
+            var (words, embedded) = (Question.SearchTextOf(query), Stopwatch.GetTimestamp());
+            var hits = await store.FindAsync(vector, words, searched, RankedPassages(passages), ct);
+            (embedding, searching) =
+                (embedding + Stopwatch.GetElapsedTime(began, embedded), searching + Stopwatch.GetElapsedTime(embedded));
+            return new Retrieval(query, vector, hits);
+        }
+    }
+
+    /// <inheritdoc cref="ILibrary.WriteAsync"/>
+    public async Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct)
+    {
+        var start = Stopwatch.GetTimestamp();
+        var answer = writer is null || quoted.Context is not { Prompt.IsEmpty: false }
+            ? quoted
+            : await writer.WriteAsync(quoted, onText, ct);
+        return answer with { Timing = answer.Timing with { Answering = answer.Timing.Answering + Stopwatch.GetElapsedTime(start) } };
     }
 
     /// <summary>The best passages by the database's hybrid search alone. Their order does not depend on the limit.</summary>
@@ -61,18 +92,17 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var mayFallBack = onKeywordsOnly is not null && store.HasWords && !embedder.IsBuiltIn;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(ct);
         deadline.CancelAfter(mayFallBack ? QueryEmbeddingTimeout : Timeout.InfiniteTimeSpan);
-        (ReadOnlyMemory<float> Vector, int Depth) nearest;
+        ReadOnlyMemory<float>? vector = null;
         try
         {
-            nearest = (await embedder.EmbedAsync(query, deadline.Token), SearchLimitMax);
+            vector = await embedder.EmbedAsync(query, deadline.Token);
         }
         catch (Exception e) when (mayFallBack && !ct.IsCancellationRequested)
         {
             onKeywordsOnly!(deadline.IsCancellationRequested ? $"no result within {QueryEmbeddingTimeout.TotalSeconds} s." : e.Message);
-            nearest = (new float[embedder.Dimension], 0);
         }
-        return await store.FuseAsync(
-            nearest.Vector, Question.SearchTextOf(query), sources, (nearest.Depth, SearchLimitMax), limit, ct, condition: condition);
+        return await store.FindAsync(
+            vector ?? new float[embedder.Dimension], Question.SearchTextOf(query), sources, limit, ct, condition, vector is null);
     }
 
     public static void CheckSearch(string query, int limit)

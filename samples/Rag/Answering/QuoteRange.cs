@@ -53,7 +53,22 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
         {
             last++;
         }
+        // The question is about a whole list if its title or introduction was found, or an item only through the words above it.
+        var isAboutList = IsItem(candidate.Unit) && candidate.Signals is { SentenceWords: 0, ContextWords: > 0 };
+        while (isAboutList && IsItem(first) && (IsItem(first - 1) || Introduces(first - 1)))
+        {
+            first--;
+        }
+        var takesItems = isAboutList || (isTitle && !IsItem(candidate.Unit)) || Introduces(last) || Introduces(candidate.Unit);
+        while (takesItems && IsItem(last + 1))
+        {
+            last++;
+        }
         return new QuoteRange(candidate.Passage, first, candidate.Unit, last);
+
+        bool IsItem(int unit) => passage.Units.ElementAtOrDefault(unit).Kind == TextBlockKind.ListItem;
+
+        bool Introduces(int unit) => unit >= 0 && passage.TextOf(passage.Units[unit]) is [.., ':' or '：'];
 
         string English(int unit) => GermanGlossary.ToEnglish(passage.TextOf(passage.Units[unit]));
 
@@ -79,7 +94,11 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
 
     public Quote ToQuote(int number) => new(
         number, Passage.Source, Passage.Path, Passage.Passage.Heading, PlaceOf(Units[Best]),
-        Passage.Passage.CleanStart + Start, Length, Text);
+        Passage.Passage.CleanStart + Start, Length, Text)
+    {
+        Items = [.. Passage.Passage.Blocks.Where(b => b.Kind == TextBlockKind.ListItem)
+            .Select(b => b.Start - Passage.Passage.CleanStart - Start).Where(at => at >= 0 && at < Length)],
+    };
 
     private static string PlaceOf(Unit unit) => unit switch
     {

@@ -3,8 +3,8 @@ using System.ClientModel.Primitives;
 namespace MiniMilvus.Rag.Endpoints;
 
 /// <summary>
-/// The client library's retry policy, which backs off exponentially and honors Retry-After, with a limit on each wait. A timeout is not
-/// retried.
+/// The client library's retry policy, which backs off exponentially and honors Retry-After, with a limit on each wait. Neither a timeout
+/// nor an input that is too long is retried.
 /// </summary>
 internal sealed class BoundedRetryPolicy(Uri address, Action<string> warn, TimeProvider clock) : ClientRetryPolicy(RetriesMax)
 {
@@ -15,7 +15,8 @@ internal sealed class BoundedRetryPolicy(Uri address, Action<string> warn, TimeP
     private static readonly TimeSpan SilentWaitMax = TimeSpan.FromSeconds(10);
 
     protected override bool ShouldRetry(PipelineMessage message, Exception? exception) =>
-        exception is not OperationCanceledException && base.ShouldRetry(message, exception) && GetNextDelay(message, 1) <= WaitMax;
+        exception is not OperationCanceledException && base.ShouldRetry(message, exception) && GetNextDelay(message, 1) <= WaitMax
+        && !ModelEndpoints.SaysTooLong(message.Response);
 
     protected override Task WaitAsync(TimeSpan time, CancellationToken cancellationToken)
     {

@@ -1,6 +1,8 @@
 using System.ClientModel;
 using System.ClientModel.Primitives;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.AI;
+using OllamaSharp;
 using OpenAI;
 
 namespace MiniMilvus.Rag.Endpoints;
@@ -8,37 +10,45 @@ namespace MiniMilvus.Rag.Endpoints;
 /// <summary>Creates clients for OpenAI-compatible endpoints, with the same keys, timeouts and retries for embeddings and chat.</summary>
 /// <param name="environment">Looks up an environment variable.</param>
 /// <param name="warn">Shows a warning to the user.</param>
-internal sealed class ModelEndpoints(Func<string, string?> environment, Action<string> warn, TimeProvider time) : IDisposable
+internal sealed partial class ModelEndpoints(Func<string, string?> environment, Action<string> warn, TimeProvider time) : IDisposable
 {
     /// <summary>The timeout of one attempt. Waits between attempts do not count.</summary>
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(100);
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(100);
 
     private const int ErrorCharsMax = 300;
+    private const int OllamaPort = 11434;
 
     private readonly List<HttpClient> _clients = [];
     private readonly HashSet<string> _warned = [];
 
-    public IChatClient CreateChatClient(Uri address, string model) =>
-        Connect(address, new OpenAIClientOptions()).GetChatClient(model).AsIChatClient();
+    /// <summary>Uses Ollama's native API if the address has Ollama's port and no path, and the OpenAI API otherwise.</summary>
+    /// <param name="timeout">The longest wait for the start of a reply.</param>
+    public IChatClient CreateChatClient(Uri address, string model, TimeSpan timeout) => address is { AbsolutePath: "/", Port: OllamaPort }
+        ? new OllamaApiClient(CreateHttpClient(address, timeout), model)
+        : Connect(address, new OpenAIClientOptions { NetworkTimeout = timeout }).GetChatClient(model).AsIChatClient();
 
     public IEmbeddingGenerator<string, Embedding<float>> CreateEmbeddingGenerator(Uri address, string model, int batchSize)
     {
-        var options = new OpenAIClientOptions();
+        var options = new OpenAIClientOptions { NetworkTimeout = RequestTimeout };
         options.AddPolicy(new EmbeddingOrderPolicy(), PipelinePosition.PerCall);
         var client = Connect(address, options).GetEmbeddingClient(model);
         return new RemoteEmbeddingGenerator(client.AsIEmbeddingGenerator(), address, batchSize);
     }
 
     /// <summary>One line that says why a request failed, in the endpoint's own words if it replied.</summary>
-    public static string Describe(Exception error) => error switch
+    public static string Describe(Exception error, TimeSpan timeout) => error switch
     {
-        AggregateException { InnerExceptions: [.., var last] } => Describe(last),
-        OperationCanceledException => $"no reply within {RequestTimeout.TotalSeconds:F0} s",
+        AggregateException { InnerExceptions: [.., var last] } => Describe(last, timeout),
+        OperationCanceledException => $"no reply within {timeout.TotalSeconds:F0} s",
         ClientResultException { Status: > 0 } rejected => $"HTTP {rejected.Status}: {OneLine(BodyOf(rejected))}",
         _ => OneLine(error.Message),
     };
 
     public static string BodyOf(ClientResultException error) => error.GetRawResponse()?.Content.ToString() ?? "";
+
+    /// <summary>Servers reject an input above their token limit with various statuses; llama.cpp uses 500.</summary>
+    public static bool SaysTooLong(PipelineResponse? response) =>
+        response is { Status: 400 or 413 or 422 or 500 } && TooLong().IsMatch(response.BufferContent().ToString());
 
     public void Dispose() => _clients.ForEach(client => client.Dispose());
 
@@ -49,15 +59,24 @@ internal sealed class ModelEndpoints(Func<string, string?> environment, Action<s
         {
             warn(warning);
         }
-        // HTTP_PROXY would otherwise carry a request for the loopback address, with its key, over the network.
-        var http = new HttpClient(new SocketsHttpHandler { UseProxy = !address.IsLoopback }) { Timeout = Timeout.InfiniteTimeSpan };
-        _clients.Add(http);
+        var http = CreateHttpClient(address, Timeout.InfiniteTimeSpan);
         options.Endpoint = address;
-        options.NetworkTimeout = RequestTimeout;
         options.RetryPolicy = new BoundedRetryPolicy(address, warn, time);
         options.Transport = new Transport(http, hasKey: key.Value is not null);
         return new OpenAIClient(new ApiKeyCredential(key.Value ?? "none"), options);
     }
+
+    private HttpClient CreateHttpClient(Uri address, TimeSpan timeout)
+    {
+        // HTTP_PROXY would otherwise carry a request for the loopback address, with its key, over the network. Without draining, a
+        // stream that is left early is closed at once.
+        var handler = new SocketsHttpHandler { UseProxy = !address.IsLoopback, MaxResponseDrainSize = 0 };
+        _clients.Add(new HttpClient(handler) { BaseAddress = address, Timeout = timeout });
+        return _clients[^1];
+    }
+
+    [GeneratedRegex("too (large|long)|context (length|size)|(less|more|longer) than .{0,20}tokens|token limit", RegexOptions.IgnoreCase)]
+    private static partial Regex TooLong();
 
     private static string OneLine(string text) =>
         string.Join(' ', text[..Math.Min(text.Length, ErrorCharsMax)].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));

@@ -9,28 +9,43 @@ namespace MiniMilvus.Rag.Endpoints;
 internal sealed class RemoteEmbeddingGenerator(IEmbeddingGenerator<string, Embedding<float>> inner, Uri address, int batchSize)
     : DelegatingEmbeddingGenerator<string, Embedding<float>>(inner)
 {
+    /// <summary>No model's limit is this low, so the error has another cause.</summary>
+    private const int SplitCharsMin = 32;
+
     public override async Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(
         IEnumerable<string> values, EmbeddingGenerationOptions? options = null, CancellationToken cancellationToken = default)
     {
         var all = new GeneratedEmbeddings<Embedding<float>>();
         foreach (var batch in values.Chunk(batchSize))
         {
-            var embeddings = await GenerateBatchAsync(batch, options, cancellationToken);
-            if (embeddings.Count != batch.Length)
-            {
-                throw new InvalidDataException($"{address} returned {embeddings.Count} embeddings for {batch.Length} texts.");
-            }
-            all.AddRange(embeddings.Select(e => new Embedding<float>(Normalize(e.Vector.Span))));
+            all.AddRange((await GenerateBatchAsync(batch, options, cancellationToken)).Select(vector => new Embedding<float>(vector)));
         }
         return all;
     }
 
-    private async Task<GeneratedEmbeddings<Embedding<float>>> GenerateBatchAsync(
-        string[] batch, EmbeddingGenerationOptions? options, CancellationToken ct)
+    /// <summary>
+    /// The error for a text that is too long does not name it, so the batch is bisected. Such a text gets the mean of its halves.
+    /// </summary>
+    private async Task<List<float[]>> GenerateBatchAsync(string[] batch, EmbeddingGenerationOptions? options, CancellationToken ct)
     {
+        GeneratedEmbeddings<Embedding<float>> embeddings;
         try
         {
-            return await base.GenerateAsync(batch, options, ct);
+            embeddings = await base.GenerateAsync(batch, options, ct);
+        }
+        catch (ClientResultException e) when (batch is [_, _, ..] or [{ Length: >= SplitCharsMin }]
+            && ModelEndpoints.SaysTooLong(e.GetRawResponse()))
+        {
+            if (batch is not [var text])
+            {
+                var half = batch.Length / 2;
+                return [.. await GenerateBatchAsync(batch[..half], options, ct), .. await GenerateBatchAsync(batch[half..], options, ct)];
+            }
+            var middle = (text.Length / 2) + (char.IsLowSurrogate(text[text.Length / 2]) ? 1 : 0);
+            var sum = (await GenerateBatchAsync([text[..middle]], options, ct))[0];
+            var second = (await GenerateBatchAsync([text[middle..]], options, ct))[0];
+            TensorPrimitives.Add(sum, second, sum);
+            return [Normalize(sum)];
         }
         catch (Exception e) when (!ct.IsCancellationRequested && e is not OutOfMemoryException)
         {
@@ -38,8 +53,12 @@ internal sealed class RemoteEmbeddingGenerator(IEmbeddingGenerator<string, Embed
             var hint = batch.Length > 1 && e is ClientResultException { Status: 400 or 413 or 422 }
                 ? $" (The request had {batch.Length} texts; --embeddings-batch lowers that.)"
                 : "";
-            throw MiniMilvusException.Unavailable($"{address} returned no embeddings: {ModelEndpoints.Describe(e)}{hint}", e);
+            throw MiniMilvusException.Unavailable(
+                $"{address} returned no embeddings: {ModelEndpoints.Describe(e, ModelEndpoints.RequestTimeout)}{hint}", e);
         }
+        return embeddings.Count == batch.Length
+            ? [.. embeddings.Select(e => Normalize(e.Vector.Span))]
+            : throw new InvalidDataException($"{address} returned {embeddings.Count} embeddings for {batch.Length} texts.");
     }
 
     private static float[] Normalize(ReadOnlySpan<float> vector)

@@ -60,7 +60,7 @@ internal sealed class LargeStore(MilvusClient client, Embedder embedder, string 
                     foundByBoth += await IsFoundAsync(store) ? 1 : 0;
 
                     async Task<bool> IsFoundAsync(PassageStore by) =>
-                        (await by.FindAsync(vector, words, sources, limit, ct)).Any(p =>
+                        (await by.FindAsync(vector, words, sources, Answerer.RankedPassages(limit), ct)).Any(p =>
                             p.Source == source && question.Answers.Any(a => a.IsShownBy(p.Path, p.Passage.CleanText)));
                 }
                 return new CandidateFigures(subject, count, foundByMeaning, foundByBoth);

@@ -94,10 +94,11 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         ThreadPool.SetMinThreads(4 * Environment.ProcessorCount + 4, 1);
         var versions = new CollectionVersions(client, options.Alias);
         var current = await versions.CurrentAsync(ct);
-        var target = await versions.OpenAsync(embedder, options.Refit, ct);
+        var refit = options.Refit || (current is not null && await versions.HasOtherProbeAsync(current, embedder, ct));
+        var target = await versions.OpenAsync(embedder, refit, ct);
         if (current is not null && current != target.Name)
         {
-            await CarryOver.CopyAsync(client.GetCollection(current), target, embedder, options.Refit, progress, ct);
+            await CarryOver.CopyAsync(client.GetCollection(current), target, embedder, refit, progress, ct);
         }
         await versions.SwitchToAsync(target.Name, ct);
         var library = new DocumentLibrary(options, client, outside, embedder, answerer, target.HasWords);
@@ -213,11 +214,20 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public Task<Answer> AskAsync(string question, CancellationToken ct) => AskAsync(question, ScopeOf([]), ct);
 
     /// <summary>Answers from the scope's sources and from typed sentences.</summary>
-    public async Task<Answer> AskAsync(string question, Scope scope, CancellationToken ct)
+    public async Task<Answer> AskAsync(string question, Scope scope, CancellationToken ct) =>
+        await WriteAsync(await QuoteAsync(question, earlier: null, scope, ct), onText: null, ct);
+
+    public Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct) =>
+        _answerer.WriteAsync(quoted, onText, ct);
+
+    public Task<Answer> QuoteAsync(string question, Conversation? earlier, CancellationToken ct) =>
+        QuoteAsync(question, earlier, ScopeOf([]), ct);
+
+    public async Task<Answer> QuoteAsync(string question, Conversation? earlier, Scope scope, CancellationToken ct)
     {
         // Read before the search: a file that is finished in the meantime may have been missed.
         var (pending, vectors) = (scope.Ids.Sum(id => _sources.FilesOf(id)?.Pending ?? 0), scope.Status.PendingVectors);
-        var (answer, _) = await WhenLoadedAsync(() => _answerer.AnswerAsync(question, _store, scope.Ids, ct), ct);
+        var (answer, _) = await WhenLoadedAsync(() => _answerer.QuoteAsync(question, earlier, _store, scope.Ids, ct), ct);
         return answer.WithNotice(pending switch
         {
             0 when vectors > 0 => "Files are still being indexed: some passages are found only by keyword.",
@@ -229,9 +239,13 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     /// <summary>As <see cref="ILibrary.AskAsync"/>, with all sentences that were considered, best first.</summary>
     /// <param name="byMeaning">Use vector search only.</param>
-    public Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> AskWithRankingAsync(
-        string question, CancellationToken ct, bool byMeaning = false) =>
-        WhenLoadedAsync(() => _answerer.AnswerAsync(question, byMeaning ? _byMeaning : _store, _sources.Ticked, ct), ct);
+    public async Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> AskWithRankingAsync(
+        string question, CancellationToken ct, bool byMeaning = false)
+    {
+        var (quoted, ranking) = await WhenLoadedAsync(
+            () => _answerer.QuoteAsync(question, earlier: null, byMeaning ? _byMeaning : _store, _sources.Ticked, ct), ct);
+        return (await WriteAsync(quoted, onText: null, ct), ranking);
+    }
 
     /// <summary>The best passages in a scope, best first.</summary>
     public Task<IReadOnlyList<StoredPassage>> SearchAsync(

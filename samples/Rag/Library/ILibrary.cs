@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Library;
@@ -42,6 +43,14 @@ internal interface ILibrary
 
     /// <summary>Answers from the ticked sources and from typed sentences.</summary>
     Task<Answer> AskAsync(string question, CancellationToken ct);
+
+    /// <summary>The first half of an answer: the quotes, and the prompt if a language model is configured.</summary>
+    /// <param name="earlier">From the client's previous answer; null starts a conversation.</param>
+    Task<Answer> QuoteAsync(string question, Conversation? earlier, CancellationToken ct);
+
+    /// <summary>The second half: adds the language model's text, or a notice that says why there is none.</summary>
+    /// <param name="onText">Receives the whole text so far, whenever it changes.</param>
+    Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct);
 
     /// <summary>Adds a typed sentence; the next question finds it.</summary>
     Task<NoteReceipt> AddNoteAsync(string sentence, CancellationToken ct);
@@ -97,7 +106,7 @@ internal readonly record struct IndexingProgress(
 }
 
 /// <param name="IsKnown">False if nothing is related to the question; <see cref="Nearest"/> is then the closest sentence, if any.</param>
-/// <param name="Written">What a language model wrote from the quotes, where one is configured; its [1] is the quote of that number.</param>
+/// <param name="Written">A language model's text, if one is configured. Its [1] cites the quote or passage of that number.</param>
 /// <param name="Notice">Caveats in one line, such as files that are still being indexed or a language model that failed.</param>
 internal sealed record Answer(
     bool IsKnown, double Confidence, ImmutableArray<Quote> Quotes, string? Written, Quote? Nearest, AnswerTiming Timing,
@@ -106,16 +115,33 @@ internal sealed record Answer(
     /// <summary>The quotes are the best match, but may not answer the question. Implies <see cref="IsKnown"/>.</summary>
     public bool IsUnsure { get; init; }
 
+    public AnswerContext? Context { get; init; }
+
     /// <summary>Appends a sentence to <see cref="Notice"/>; null adds nothing.</summary>
     public Answer WithNotice(string? notice) =>
         notice is null ? this : this with { Notice = Notice is null ? notice : $"{Notice} {notice}" };
+}
+
+/// <param name="Query">The text that was searched: the question, with the subject if it is a follow-up.</param>
+/// <param name="Conversation">To be sent with the next question.</param>
+internal sealed record AnswerContext(string Query, bool IsFollowUp, Conversation Conversation)
+{
+    /// <summary>The passages of <see cref="Prompt"/>, which the written answer cites.</summary>
+    public ImmutableArray<Quote> Passages { get; init; } = [];
+
+    /// <summary>Empty if no language model is asked.</summary>
+    public ImmutableArray<PromptMessage> Prompt { get; init; } = [];
 }
 
 /// <summary>Sentences of a document, as they stand there.</summary>
 /// <param name="Source">Id of the source; empty for a typed sentence.</param>
 /// <param name="Place">Where a person looks: "page 12", "line 31", "row 7".</param>
 /// <param name="Start">Where the quote begins in <see cref="DocumentView.CleanText"/>.</param>
-internal sealed record Quote(int Number, string Source, string Path, string Heading, string Place, int Start, int Length, string Text);
+internal sealed record Quote(int Number, string Source, string Path, string Heading, string Place, int Start, int Length, string Text)
+{
+    /// <summary>The offsets in <see cref="Text"/> at which list items begin.</summary>
+    public ImmutableArray<int> Items { get; init; } = [];
+}
 
 internal readonly record struct AnswerTiming(TimeSpan Embedding, TimeSpan Searching, TimeSpan Answering);
 

@@ -27,7 +27,8 @@ internal sealed class PassageEmbedder(Embedder embedder)
         return [.. passages.Select(p =>
         {
             var old = byText[KeyOf(p)].MaxBy(o => o.Passage.Heading == p.Heading);
-            var terms = old?.Path == path && (old.Passage.Heading, old.Passage.Text) == (p.Heading, p.Text) ? old.Terms : null;
+            var isSame = old?.Path == path && (old.Passage.Heading, old.Passage.Text) == (p.Heading, p.Text);
+            var terms = isSame && p.CleanText.Length > 0 ? old!.Terms : null; // Without clean text, they depend on the position.
             var isFinal = old is { HasVector: true } || p.CleanText.Length == 0;
             return new EmbeddedPassage(p, old?.Vector ?? _placeholder, terms ?? PassageTerms.Of(path, p), isFinal);
         })];

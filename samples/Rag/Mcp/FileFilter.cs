@@ -28,7 +28,7 @@ internal sealed record FileFilter(
     {
         var files = PathAndDateConditions(scope);
         var wanted = (Properties ?? [])
-            .SelectMany(p => ValuesOf(p.Key, p.Value), (p, value) => (Key: p.Key.ToLowerInvariant(), Value: value)).ToList();
+            .SelectMany(p => ValuesOf(p.Key, p.Value), (p, value) => (Key: PropertySpelling.KeyOf(p.Key), Value: value)).ToList();
         if (wanted.Count == 0)
         {
             return files;
@@ -39,7 +39,7 @@ internal sealed record FileFilter(
         foreach (var file in await queries.ListAsync($"{files} and ({string.Join(" or ", isOmitted)})", ct))
         {
             if (await queries.TextAsync(file, ct) is { Length: > 0 } text
-                && PassageRow.LowerCase(DocumentReader.Read(".md", Encoding.UTF8.GetBytes(text)).Properties) is var all
+                && PassageRow.Normalize(DocumentReader.Read(".md", Encoding.UTF8.GetBytes(text)).Properties) is var all
                 && wanted.TrueForAll(p => all[p.Key].Contains(p.Value)))
             {
                 alternatives.Add(
@@ -95,6 +95,6 @@ internal sealed record FileFilter(
         JsonValueKind.Array => value.EnumerateArray().SelectMany(item => ValuesOf(key, item)),
         JsonValueKind.Object or JsonValueKind.Null => throw MiniMilvusException.Invalid(
             $"properties.{key} must be a string, a number, a Boolean or a list of them. Write a nested key as \"outer.inner\"."),
-        _ => [value.ToString().ToLowerInvariant()],
+        _ => PropertySpelling.ValuesOf(key, value.ToString()),
     };
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -22,6 +23,14 @@ internal sealed class OwnerApi(ServerConnection server, DocumentLibrary library,
 
     public void Map<T>(string operation, Func<Scope, T, Task<object>> handle) => MapPost<ScopedRequest<T>>(
         operation, (context, call) => ReplyAsync(context, () => handle(library.ScopeOf(call.Folders), call.Request)));
+
+    public void MapChat() => MapPost<ScopedRequest<ChatRequest>>(SharedStore.ChatOperation, async (context, call) =>
+    {
+        using var connected = CancellationTokenSource.CreateLinkedTokenSource(stop, context.RequestAborted);
+        var quoted = await new RestartRetry(server).RunAsync(
+            ct => library.QuoteAsync(call.Request.Text, call.Request.Conversation, library.ScopeOf(call.Folders), ct), connected.Token);
+        await AnswerStream.WriteAsync(context.Response, library, quoted, JsonSerializerOptions.Web, connected.Token);
+    });
 
     /// <summary>The reply is one line, and then stays open: the handler's token is canceled when the caller exits or is killed.</summary>
     public void MapJoin(Func<RagOptions, CancellationToken, Task<Joined>> admit)

@@ -2,7 +2,9 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Store;
+using MiniMilvus.Rag.Web;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Rag.Server;
@@ -13,13 +15,16 @@ namespace MiniMilvus.Rag.Server;
 /// </summary>
 internal sealed class SharedStore(RagOptions options) : IDisposable
 {
-    public const string JoinOperation = "attach";
+    public const string JoinOperation = "attach", ChatOperation = "chat";
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
     private readonly string _folder =
         Path.Combine(options.DataFolder, "locks", PassageStore.HashOf($"{options.Address}/{options.Collection}")[..12]);
     private HttpResponseMessage? _membership;
+
+    /// <summary>The address of an owner of an earlier release, which answers only single questions.</summary>
+    private string? _lacksChat;
 
     /// <summary>The address of the last owner that selected this process's folders.</summary>
     private string? Owner { get; set; }
@@ -82,6 +87,30 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
         }
     }
 
+    /// <summary>The same for a question. After a failover, the updates start again.</summary>
+    public async Task<Answer> ChatAsync(IReadOnlyList<string> folders, ChatRequest request, Action<AnswerUpdate> show, CancellationToken ct)
+    {
+        while (true)
+        {
+            var call = new ScopedRequest<object>(folders, request);
+            if (Owner is { } owner && await TryPostAsync<AnswerUpdate>(owner, ChatOperation, call, ct, IsLast) is { Answer: { } answer })
+            {
+                return answer;
+            }
+            if (_lacksChat is { } older && older == Owner)
+            {
+                return await CallAsync<Answer>("ask", folders, request.Text, ct);
+            }
+            await Task.Delay(PollInterval, ct);
+        }
+
+        bool IsLast(AnswerUpdate update)
+        {
+            show(update);
+            return update.Answer is not null;
+        }
+    }
+
     /// <summary>Returns null if that owner has exited.</summary>
     public Task<T?> TryCallAsync<T>(string owner, string operation, IReadOnlyList<string> folders, object request, CancellationToken ct)
         where T : class => TryPostAsync<T>(owner, operation, new ScopedRequest<object>(folders, request), ct);
@@ -100,7 +129,9 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
         _http.Dispose();
     }
 
-    private async Task<T?> TryPostAsync<T>(string owner, string operation, object body, CancellationToken ct) where T : class
+    /// <param name="isLast">Receives each line of a reply that has several.</param>
+    private async Task<T?> TryPostAsync<T>(string owner, string operation, object body, CancellationToken ct, Predicate<T>? isLast = null)
+        where T : class
     {
         HttpResponseMessage? reply = null;
         try
@@ -115,12 +146,23 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
             {
                 throw new InvalidOperationException($"An earlier release uses this store. Stop {FolderLock.FindOwner(_folder)} first.");
             }
+            if (reply.StatusCode == HttpStatusCode.NotFound && operation == ChatOperation)
+            {
+                _lacksChat = owner;
+            }
             using var lines = new StreamReader(await reply.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(ct), leaveOpen: true);
             if (operation == JoinOperation)
             {
                 (_membership, reply) = (reply, _membership);
             }
-            return await lines.ReadLineAsync(ct) is { } line ? JsonSerializer.Deserialize<T>(line, JsonSerializerOptions.Web) : null;
+            while (await lines.ReadLineAsync(ct) is { } line)
+            {
+                if (JsonSerializer.Deserialize<T>(line, JsonSerializerOptions.Web) is { } value && isLast?.Invoke(value) != false)
+                {
+                    return value;
+                }
+            }
+            return null;
         }
         catch (Exception e) when (e is IOException or HttpRequestException { StatusCode: not HttpStatusCode.RequestEntityTooLarge })
         {

@@ -85,6 +85,7 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
     {
         var api = new OwnerApi(_server, library, parts.IsOwnerOnly, ct);
         api.Map<string>("ask", async (scope, question) => await library.AskAsync(question, scope, ct));
+        api.MapChat();
         api.Map<string>("note", async (_, sentence) => await library.AddNoteAsync(sentence, ct));
         api.Map<SearchTool>("search", (scope, search) => search.RunAsync(library, scope, ct));
         api.Map<ReadTool>("read", (scope, read) => read.RunAsync(library, scope, ct));
@@ -106,7 +107,7 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
 
     private async Task<Joined> AdmitAsync(DocumentLibrary library, PageParts parts, RagOptions other, CancellationToken connected)
     {
-        if (other.Refit || (other.EmbeddingsUrl, other.EmbeddingsModel) != (options.EmbeddingsUrl, options.EmbeddingsModel))
+        if (other.Refit || other.Embedding != options.Embedding)
         {
             throw MiniMilvusException.Invalid(
                 $"Process {Environment.ProcessId} is using this store. Stop it before using --refit or another embedding model.");
@@ -119,7 +120,7 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
         var joined = new Joined(Environment.ProcessId, (await OpenPageAsync(parts, other.PagePort, connected))?.Address, [], []);
         if (!other.Mcp && other.Answering != options.Answering)
         {
-            joined.Lines.Add("Warning  Answers use that process's --threshold, --passages and --chat-url, which differ from yours.");
+            joined.Lines.Add("Warning  Answers use that process's --threshold, --passages and --chat options, which differ from yours.");
         }
         WarnOfStandaloneServer(joined.Lines.Add);
         await new SourceSetup(library, other).SelectAsync(joined.Lines.Add, joined.Errors.Add, connected);

@@ -12,6 +12,7 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
 {
     private const int AliasNotFound = 1600;
     private const int CollectionNotFound = 100;
+    private const string ProbeProperty = "rag.embedding_probe";
     private static readonly TimeSpan LoadTime = TimeSpan.FromMinutes(2);
 
     /// <summary>The collection behind the alias, or null at the very first start.</summary>
@@ -39,21 +40,36 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
         var isCurrent = schema is not null && PassageSchema.IsFor(schema.Description, embedder.ModelHash);
         if (isCurrent && !refit && PassageSchema.HasWords(schema!))
         {
-            return await OpenAsync(current!, hasWords: true, ct);
+            return await OpenAsync(current!, embedder, hasWords: true, ct);
         }
         var after = isCurrent && refit ? current! : "";
         var withWords = PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords: true, after);
+        await DropUnfinishedAsync(withWords);
         if (await MakeWithWordsAsync(withWords, embedder, ct))
         {
-            return await OpenAsync(withWords, hasWords: true, ct);
+            return await OpenAsync(withWords, embedder, hasWords: true, ct);
         }
         var name = isCurrent && !refit ? current! : PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords: false, after);
+        await DropUnfinishedAsync(name);
         if (!await client.HasCollectionAsync(name, ct))
         {
             await CreateAsync(name, embedder, hasWords: false, ct);
         }
-        return await OpenAsync(name, hasWords: false, ct);
+        return await OpenAsync(name, embedder, hasWords: false, ct);
+
+        // An interrupted migration may have begun to fill the collection with yet another model.
+        async Task DropUnfinishedAsync(string target)
+        {
+            if (target != current && await client.HasCollectionAsync(target, ct) && await HasOtherProbeAsync(target, embedder, ct))
+            {
+                await client.DropCollectionAsync(target, ct);
+            }
+        }
     }
+
+    /// <summary>Whether a collection's vectors are from another model, whatever its name. False if that is unknown.</summary>
+    public async Task<bool> HasOtherProbeAsync(string collection, Embedder embedder, CancellationToken ct) =>
+        embedder.Probe is { } probe && await ProbeOfAsync(client.GetCollection(collection), ct) is { } stored && !probe.Matches(stored);
 
     public async Task<CollectionSchema> SchemaAsync(string collection, CancellationToken ct) =>
         (await client.GetCollection(collection).DescribeAsync(ct)).Schema;
@@ -120,9 +136,16 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
     private Task CreateAsync(string name, Embedder embedder, bool hasWords, CancellationToken ct) => client.CreateCollectionAsync(
         name, PassageSchema.For(embedder.Dimension, embedder.ModelHash, hasWords), ConsistencyLevel.Strong, cancellationToken: ct);
 
-    private async Task<PassageStore> OpenAsync(string name, bool hasWords, CancellationToken ct)
+    private static async Task<ModelProbe?> ProbeOfAsync(MilvusCollection collection, CancellationToken ct) =>
+        (await collection.DescribeAsync(ct)).Properties.GetValueOrDefault(ProbeProperty) is { } text ? ModelProbe.Parse(text) : null;
+
+    private async Task<PassageStore> OpenAsync(string name, Embedder embedder, bool hasWords, CancellationToken ct)
     {
         var collection = client.GetCollection(name);
+        if (embedder.Probe is { } probe && await ProbeOfAsync(collection, ct) is null)
+        {
+            await collection.AlterAsync(new Dictionary<string, string> { [ProbeProperty] = probe.Encode() }, ct);
+        }
         await EnsureIndexAsync(
             collection, PassageSchema.Vector, IndexType.Hnsw, SimilarityMetricType.Ip,
             new Dictionary<string, string>(StringComparer.Ordinal) { ["M"] = "16", ["efConstruction"] = "200" }, ct);

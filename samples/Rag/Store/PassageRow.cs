@@ -20,15 +20,17 @@ internal sealed record PassageRow(
 
     private const int OmittedBytesMax = 1_000;
 
-    public static ILookup<string, string> LowerCase(IEnumerable<KeyValuePair<string, ImmutableArray<string>>> properties) =>
-        properties.SelectMany(p => p.Value, (p, value) => (p.Key, Value: value))
-            .ToLookup(p => p.Key.ToLowerInvariant(), p => p.Value.ToLowerInvariant());
+    public static ILookup<string, string> Normalize(IEnumerable<KeyValuePair<string, ImmutableArray<string>>> properties) =>
+        properties.SelectMany(
+                p => p.Value.SelectMany(value => PropertySpelling.ValuesOf(p.Key, value)),
+                (p, value) => (Key: PropertySpelling.KeyOf(p.Key), Value: value))
+            .Distinct().ToLookup(p => p.Key, p => p.Value);
 
     /// <summary>A JSON value has a size limit, so the largest properties may be omitted. A filter then reads them from the text.</summary>
     public static string EncodeProperties(IEnumerable<KeyValuePair<string, ImmutableArray<string>>> properties)
     {
-        var values = LowerCase(properties);
-        var members = properties.Select(p => p.Key.ToLowerInvariant()).Distinct()
+        var values = Normalize(properties);
+        var members = properties.Select(p => PropertySpelling.KeyOf(p.Key)).Distinct()
             .Select(key => (Key: key, Json: Member(key, values[key]))).OrderBy(m => m.Json.Length).ToList();
         var bytes = NoProperties.Length + OmittedBytesMax;
         var fitting = members.Select(m => m.Json).TakeWhile(m => (bytes += m.Length + 1) <= PassageSchema.TextBytesMax).ToList();

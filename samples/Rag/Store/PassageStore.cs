@@ -20,11 +20,11 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     private const int WriteRowsMax = 256;
     private const string SearchEffort = "200";
 
-    /// <summary>
-    /// BM25 hits per vector hit. Among 3,749 passages, the nearest 50 included the right one for 70% of the questions; adding 20 BM25
-    /// hits raised that to 87%, and adding 30 to 89%.
-    /// </summary>
-    private const double WordsShare = 0.4;
+    /// <summary>The hits that each of the two searches contributes. It is fixed, so that their order does not depend on a limit.</summary>
+    private const int Depth = 100;
+
+    /// <summary>With fewer distinct hits than this, a search that is full of copies is repeated without them.</summary>
+    private const int DistinctHitsMin = 10;
 
     private static readonly string IsDocument = $"{PassageSchema.Kind} == \"{PassageSchema.DocumentKind}\"";
 
@@ -41,16 +41,32 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     private string[] RowFields => hasWords ? [.. PassageSchema.StoredFields, PassageSchema.Terms] : PassageSchema.StoredFields;
 
     /// <summary>
-    /// Hybrid search, best fused rank first. BM25 complements the vector because embeddings capture names, codes and rare words poorly.
+    /// The retrieval of answers and of the MCP tool: a hybrid search, best fused rank first. BM25 complements the vector because
+    /// embeddings capture names, codes and rare words poorly. Copies of a better hit come last.
     /// </summary>
     /// <param name="words">Terms separated by spaces. If empty, only the vector is searched.</param>
-    /// <param name="limit">The number of vector hits; BM25 hits are additional.</param>
-    public Task<IReadOnlyList<StoredPassage>> FindAsync(
-        ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, int limit, CancellationToken ct)
+    public async Task<IReadOnlyList<StoredPassage>> FindAsync(
+        ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, int limit, CancellationToken ct, string? condition = null,
+        bool isByWordsOnly = false)
     {
-        var byWords = Math.Max(1, (int)(limit * WordsShare));
-        // Keep every hit: the caller reranks them.
-        return FuseAsync(vector, words, sources.Prepend(""), (limit, byWords), limit + byWords, ct);
+        var (depth, asked) = (Math.Max(Depth, limit), words.Split(' ').ToHashSet());
+        var hits = await FuseWhereAsync(condition);
+        var copied = hits.GroupBy(hit => hit.Content).Where(same => same.Count() > 1).Select(same => same.First().Passage.Text).ToList();
+        if (hits.Count >= depth && copied.Count > 0 && hits.DistinctBy(hit => hit.Content).Count() < DistinctHitsMin)
+        {
+            var others = await FuseWhereAsync($"not ({In(PassageSchema.Text, copied)}){(condition is null ? "" : $" and ({condition})")}");
+            hits = [.. hits.UnionBy(others, hit => hit.Id)];
+        }
+        var seen = new HashSet<(string, string)>();
+        return [.. hits.Where(IsMatch).Select(hit => (Hit: hit, IsCopy: !seen.Add(hit.Content))).OrderBy(h => h.IsCopy)
+            .Select(h => h.Hit).Take(limit)];
+
+        Task<IReadOnlyList<StoredPassage>> FuseWhereAsync(string? filter) =>
+            FuseAsync(vector, words, sources, (isByWordsOnly ? 0 : depth, depth), 2 * depth, ct, condition: filter);
+
+        // Markup and encoded data have a vector of zeros, which the vector search returns when it runs out of text.
+        bool IsMatch(StoredPassage hit) =>
+            hit.Passage.CleanText.Length > 0 || asked.Overlaps(PassageTerms.Of(hit.Path, hit.Passage).Split(' '));
     }
 
     /// <summary>Reciprocal rank fusion of a vector search and a BM25 search, on one snapshot.</summary>
@@ -114,6 +130,16 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         return [.. (byWords.Ids.StringIds ?? []).Index().Where(id => unseen.ContainsKey(id.Item))
             .Select(id => (id.Index, Item: unseen[id.Item])).Concat(fused.OrderBy(hit => !hit.HasVector).Index())
             .OrderBy(hit => hit.Index).Select(hit => hit.Item).DistinctBy(hit => hit.Id)];
+    }
+
+    /// <summary>Whether questions about these sources can still find every one of the passages.</summary>
+    public async Task<bool> ServesAllAsync(IReadOnlyCollection<string> ids, IEnumerable<string> sources, CancellationToken ct)
+    {
+        ids = [.. ids.Union(ids.Select(id => $"{VersionOf(id)}#{0:D6}"))]; // A marker in the head hides the other rows.
+        var rows = await QueryAsync(
+            $"{In(PassageSchema.Id, ids)} and {In(PassageSchema.Source, sources)}", [PassageSchema.Source, PassageSchema.Path], ct);
+        return rows.Column<string>(PassageSchema.Source).Data.Zip(rows.Column<string>(PassageSchema.Path).Data)
+            .Count(file => IsServed(file.First, file.Second)) == ids.Count;
     }
 
     /// <summary>The passages nearest to a vector among those of the sources and the typed sentences.</summary>

@@ -8,7 +8,12 @@ namespace MiniMilvus.Rag.Store;
 /// <param name="HasVector">False until the passage is embedded. Its vector is then all zeros.</param>
 internal sealed record StoredPassage(
     string Id, string Source, string Path, Passage Passage, float Score, ReadOnlyMemory<float> Vector = default, string? Terms = null,
-    bool HasVector = true);
+    bool HasVector = true)
+{
+    /// <summary>Equal in the copies of a file, whatever their names: the headings below the file name, and the text.</summary>
+    public (string Headings, string Text) Content =>
+        (Passage.Heading.Split(Passage.HeadingSeparator, 2).ElementAtOrDefault(1) ?? "", Passage.Text.Trim());
+}
 
 /// <summary>A passage to be written.</summary>
 /// <param name="Terms">The BM25 terms, if they are known. Deriving them costs more than writing the row.</param>

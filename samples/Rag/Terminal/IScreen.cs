@@ -1,5 +1,6 @@
 using MiniMilvus.Rag.Evaluation;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Web;
 
 namespace MiniMilvus.Rag.Terminal;
 
@@ -17,7 +18,9 @@ internal interface IScreen
 
     void Show(Source source);
 
-    void Show(string question, Answer answer);
+    /// <summary>Shows an answer while it is written, and then with its quotes.</summary>
+    /// <param name="ask">Reports each update. The screen calls <paramref name="stop"/> if the user interrupts the answer.</param>
+    Task<Answer> ShowAsync(string question, Func<Action<AnswerUpdate>, Task<Answer>> ask, Action stop);
 
     void Show(NoteReceipt receipt);
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using MiniMilvus.Rag.Evaluation;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Web;
 
 namespace MiniMilvus.Rag.Terminal;
 
@@ -27,23 +28,45 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
         }
     }
 
-    public void Show(string question, Answer answer)
+    public async Task<Answer> ShowAsync(string question, Func<Action<AnswerUpdate>, Task<Answer>> ask, Action stop)
     {
         output.WriteLine($"Q: {question}");
-        var label = answer.IsUnsure ? "A (unsure)" : "A";
+        var (label, shown) = ("", "");
+        var answer = await ask(update => Write(update.Quoted, update.Written));
+        Write(answer, answer.Written ?? "");
+        Write(null, "");
+        ShowEvidence(answer);
+        return answer;
+
+        // Printed text cannot be taken back, so a text that replaces it starts on a new line.
+        void Write(Answer? known, string? text)
+        {
+            label = known is null ? label : LabelOf(known);
+            if (text is not null && text != shown)
+            {
+                output.Write(shown.Length > 0 && text.StartsWith(shown, StringComparison.Ordinal)
+                    ? text[shown.Length..]
+                    : $"{(shown.Length > 0 ? output.NewLine : "")}{(text.Length > 0 ? $"{label}: {text}" : "")}");
+                output.Flush();
+                shown = text;
+            }
+        }
+    }
+
+    private static string LabelOf(Answer answer) => answer.IsUnsure ? "A (unsure)" : "A";
+
+    private void ShowEvidence(Answer answer)
+    {
+        var label = LabelOf(answer);
         if (!answer.IsKnown)
         {
             output.WriteLine($"A: {Wording.Unknown}");
-        }
-        if (answer.Written is { } written)
-        {
-            output.WriteLine($"{label}: {written}");
         }
         foreach (var quote in answer.Quotes)
         {
             output.WriteLine($"{label}: \"{quote.Text}\" [{quote.Number}]");
         }
-        foreach (var quote in answer.Quotes)
+        foreach (var quote in Wording.SourcesOf(answer))
         {
             output.WriteLine($"   [{quote.Number}] {Wording.PlaceOf(quote)}  {quote.Heading}");
         }
@@ -51,7 +74,7 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
         {
             output.WriteLine($"   nearest: \"{nearest.Text}\"  {Wording.PlaceOf(nearest)}");
         }
-        if (answer.Notice is { } notice)
+        if (Wording.NoticeOf(answer) is { } notice)
         {
             output.WriteLine($"   {notice}");
         }

@@ -3,13 +3,18 @@ using System.Text;
 using MiniMilvus.Rag.Evaluation;
 using MiniMilvus.Rag.Language;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Web;
 using Spectre.Console;
+using Spectre.Console.Rendering;
 
 namespace MiniMilvus.Rag.Terminal;
 
 /// <summary>Colors, boxes and a progress bar, for a terminal.</summary>
 internal sealed class RichScreen(IAnsiConsole console) : IScreen
 {
+    private const string EscapeStops = "  [grey50]Esc stops the answer[/]";
+    private const int KeyPollMs = 50;
+
     public void Title(string title)
     {
         console.WriteLine();
@@ -38,7 +43,35 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
         }
     }
 
-    public void Show(string question, Answer answer)
+    public async Task<Answer> ShowAsync(string question, Func<Action<AnswerUpdate>, Task<Answer>> ask, Action stop)
+    {
+        var answer = await console.Live(Text.Empty).AutoClear(true).Overflow(VerticalOverflow.Crop).Cropping(VerticalOverflowCropping.Top)
+            .StartAsync(async live =>
+            {
+                var isWriting = false;
+                var asking = ask(update =>
+                {
+                    if (update.Answer is null)
+                    {
+                        isWriting = true;
+                        live.UpdateTarget(new Rows(Box(question, new Text(update.Written ?? "…"), Color.Grey50), new Markup(EscapeStops)));
+                    }
+                });
+                // The console has no asynchronous read. Without a language model, keys are left for the next question.
+                while (await Task.WhenAny(asking, Task.Delay(KeyPollMs)) != asking)
+                {
+                    if (isWriting && console.Input.IsKeyAvailable() && console.Input.ReadKey(intercept: true)?.Key == ConsoleKey.Escape)
+                    {
+                        stop();
+                    }
+                }
+                return await asking;
+            });
+        Show(question, answer);
+        return answer;
+    }
+
+    private void Show(string question, Answer answer)
     {
         var body = new StringBuilder();
         if (!answer.IsKnown)
@@ -56,18 +89,13 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
         foreach (var quote in answer.Quotes)
         {
             body.Append(body.Length > 0 ? "\n\n" : "")
-                .Append("[grey50]❝[/] ").Append(Highlighted(question, quote.Text)).Append(" [grey50]❞[/] ")
+                .Append("[grey50]❝[/] ")
+                .Append(string.Join("\n  ", Wording.LinesOf(quote).Select(l => Highlighted(question, l)))).Append(" [grey50]❞[/] ")
                 .Append(CultureInfo.InvariantCulture, $"[aqua][[{quote.Number}]][/]");
         }
-        console.Write(new Panel(new Markup(body.ToString()))
-        {
-            Header = new PanelHeader($" [bold]{Markup.Escape(Shortened(question, Math.Max(20, console.Profile.Width - 12)))}[/] "),
-            Border = BoxBorder.Rounded,
-            BorderStyle = new Style(answer.IsUnsure ? Color.Grey50 : answer.IsKnown ? Color.Aqua : Color.Yellow),
-            Padding = new Padding(2, 1),
-            Expand = true,
-        });
-        foreach (var quote in answer.Quotes)
+        console.Write(
+            Box(question, new Markup(body.ToString()), answer.IsUnsure ? Color.Grey50 : answer.IsKnown ? Color.Aqua : Color.Yellow));
+        foreach (var quote in Wording.SourcesOf(answer))
         {
             var place = Markup.Escape(Wording.PlaceOf(quote));
             console.MarkupLine($"  [aqua][[{quote.Number}]][/] [white]{place}[/]  [grey62]{Markup.Escape(quote.Heading)}[/]");
@@ -77,7 +105,7 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
             var place = Markup.Escape(Wording.PlaceOf(nearest));
             console.MarkupLine($"  [grey62]nearest:[/] {Highlighted(question, nearest.Text)}  [grey62]{place}[/]");
         }
-        if (answer.Notice is { } notice)
+        if (Wording.NoticeOf(answer) is { } notice)
         {
             console.MarkupLine($"  [yellow]{Markup.Escape(notice)}[/]");
         }
@@ -117,6 +145,15 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
         console.Markup("\n[bold aqua]›[/] ");
         return Console.ReadLine();
     }
+
+    private Panel Box(string question, IRenderable content, Color border) => new(content)
+    {
+        Header = new PanelHeader($" [bold]{Markup.Escape(Shortened(question, Math.Max(20, console.Profile.Width - 12)))}[/] "),
+        Border = BoxBorder.Rounded,
+        BorderStyle = new Style(border),
+        Padding = new Padding(2, 1),
+        Expand = true,
+    };
 
     private static string Highlighted(string question, string text)
     {

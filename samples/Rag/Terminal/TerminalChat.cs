@@ -1,20 +1,26 @@
+using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Server;
+using MiniMilvus.Rag.Web;
 
 namespace MiniMilvus.Rag.Terminal;
 
 /// <summary>Answers the question of <c>--ask</c>, or questions from the terminal.</summary>
 internal sealed class TerminalChat(RagOptions options, IScreen screen, SharedStore store)
 {
+    private const string NewConversation = "/new";
+
+    private Conversation? _conversation;
+
     public async Task RunAsync(Task indexed, CancellationToken ct)
     {
         await indexed.WaitAsync(ct);
         if (options.Ask is { } question)
         {
-            screen.Show(question, await store.CallAsync<Answer>("ask", options.Folders, question, ct));
+            await AskAsync(question, options.Folders, ct);
             return;
         }
-        screen.Info("Ask a question. '+ some sentence' adds a sentence, an empty line exits.");
+        screen.Info($"Ask a question. '+ some sentence' adds a sentence, {NewConversation} forgets the subject, an empty line exits.");
         var line = screen.Prompt();
         if (line is null && options.PagePort is not null)
         {
@@ -25,15 +31,44 @@ internal sealed class TerminalChat(RagOptions options, IScreen screen, SharedSto
         {
             await UserErrors.TryAsync(screen.Error, async () =>
             {
-                if (!asked.StartsWith('+'))
+                if (asked == NewConversation)
                 {
-                    screen.Show(asked, await store.CallAsync<Answer>("ask", folders: [], asked, ct));
+                    _conversation = null;
+                }
+                else if (!asked.StartsWith('+'))
+                {
+                    await AskAsync(asked, folders: [], ct);
                 }
                 else if (asked[1..].Trim() is { Length: > 0 } sentence)
                 {
                     screen.Show(await store.CallAsync<NoteReceipt>("note", folders: [], sentence, ct));
                 }
             });
+        }
+    }
+
+    private async Task AskAsync(string question, IReadOnlyList<string> folders, CancellationToken ct)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        _conversation = (await screen.ShowAsync(question, ReceiveAsync, stop.Cancel)).Context?.Conversation;
+
+        async Task<Answer> ReceiveAsync(Action<AnswerUpdate> show)
+        {
+            Answer? partial = null;
+            try
+            {
+                return await store.ChatAsync(folders, new ChatRequest(question, _conversation), OnUpdate, stop.Token);
+            }
+            catch (OperationCanceledException) when (partial is not null && !ct.IsCancellationRequested)
+            {
+                return partial.WithNotice("Stopped.");
+            }
+
+            void OnUpdate(AnswerUpdate update)
+            {
+                partial = update.Quoted ?? (partial is null ? null : partial with { Written = update.Written });
+                show(update);
+            }
         }
     }
 }

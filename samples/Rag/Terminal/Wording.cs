@@ -15,6 +15,21 @@ internal static class Wording
     public static string PlaceOf(Quote quote) =>
         quote.Source.Length == 0 ? "typed in" : string.Join(", ", new[] { quote.Path, quote.Place }.Where(p => p.Length > 0));
 
+    /// <summary>The quotes, and the other passages that the written answer cites.</summary>
+    public static IEnumerable<Quote> SourcesOf(Answer answer) => answer.Quotes.UnionBy(
+        (answer.Context?.Passages ?? []).IntersectBy(WrittenText.CitationsIn(answer.Written ?? ""), p => p.Number), q => q.Number);
+
+    public static string? NoticeOf(Answer answer) =>
+        answer.WithNotice(answer.Context is { IsFollowUp: true } c ? $"Follow-up about: {c.Conversation.Subject}" : null).Notice;
+
+    /// <summary>One line for each list item, with a bullet unless it is numbered.</summary>
+    public static IEnumerable<string> LinesOf(Quote quote)
+    {
+        int[] cuts = [0, .. quote.Items is [0] ? [] : quote.Items, quote.Text.Length];
+        return cuts.Zip(cuts.Skip(1), (from, to) => quote.Text[from..to].Trim())
+            .Select((line, i) => i == 0 || line is [>= '0' and <= '9', ..] ? line : $"• {line}").Where(line => line.Length > 0);
+    }
+
     public static string Of(AnswerTiming timing) => string.Create(
         CultureInfo.InvariantCulture,
         $"embedded in {timing.Embedding.TotalMilliseconds:F1} ms, searched in {timing.Searching.TotalMilliseconds:F1} ms, "

@@ -22,6 +22,12 @@ internal static class LibraryEndpoints
     {
         app.MapPost("/api/ask", (Question question, CancellationToken ct) =>
             restarts.RunAsync(again => library.AskAsync(Required(question.Text, "a question"), again), ct));
+        app.MapPost("/api/chat", async (ChatRequest request, HttpResponse response, CancellationToken ct) =>
+        {
+            var question = Required(request.Text, "a question");
+            var quoted = await restarts.RunAsync(again => library.QuoteAsync(question, request.Conversation, again), ct);
+            await AnswerStream.WriteAsync(response, library, quoted, PageJson.Options, ct);
+        });
         app.MapPost("/api/notes", (Sentence sentence, CancellationToken ct) =>
             restarts.RunAsync(again => library.AddNoteAsync(Required(sentence.Text, "a sentence"), again), ct));
         app.MapGet("/api/document", async (string source, string path, CancellationToken ct) =>

@@ -33,6 +33,17 @@ public sealed class QuoteRangeTests
             QuoteOf("How much is the new fridge?", "minutes.md", text, "New fridge."));
     }
 
+    [Theory]
+    [InlineData(
+        "What do I bring?", "Bring these things on the first day:", "Bring these things on the first day: a passport a photo a pen")]
+    [InlineData("What do I bring?", "a passport", "Bring these things on the first day: a passport a photo a pen")]
+    [InlineData("What is on the checklist?", "a photo", "Bring these things on the first day: a passport a photo a pen")]
+    public void List_is_quoted_with_its_introduction_and_all_its_items(string question, string best, string expected) => Assert.Equal(
+        expected,
+        QuoteOf(
+            question, "checklist.md",
+            "Bring these things on the first day:\n\n- a passport\n- a photo\n- a pen\n\nLunch is free."u8.ToArray(), best));
+
     private static string QuoteOf(string question, string name, byte[] text, string best)
     {
         StoredPassage[] found = [new("1", "s", name, Chunker.Cut(name, DocumentReader.Read(name, text)).Single(), 1)];

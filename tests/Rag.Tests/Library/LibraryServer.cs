@@ -2,6 +2,7 @@ using Grpc.Net.Client;
 using MiniMilvus.Client;
 using MiniMilvus.Host;
 using MiniMilvus.Rag.Answering;
+using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Tests.Support;
 
@@ -51,14 +52,14 @@ public sealed class LibraryServer : IAsyncLifetime
 
     internal async Task<DocumentLibrary> OpenAsync(
         string alias, string model = "one", bool refit = false, MilvusClient? client = null,
-        Func<LibraryOptions, LibraryOptions>? configure = null)
+        Func<LibraryOptions, LibraryOptions>? configure = null, Embedder? embedder = null, AnswerWriter? writer = null)
     {
-        var embedder = Model.As(model);
+        embedder ??= Model.As(model);
         client ??= Client;
         var options = new LibraryOptions(alias, Path.Combine(FolderOf(alias), "dropped"), refit, HasDocumentation: false);
         return await DocumentLibrary.OpenAsync(
             configure?.Invoke(options) ?? options, client, client, embedder,
-            new Answerer(embedder, crossEncoder: null, 50, threshold: 0, writer: null), progress: null, default);
+            new Answerer(embedder, crossEncoder: null, 50, threshold: 0, writer), progress: null, default);
     }
 
     internal GrpcChannel Channel(HttpMessageHandler handler) => GrpcChannel.ForAddress(

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Mcp;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
@@ -24,9 +26,9 @@ public sealed class RetrievalTests(LibraryServer server) : IClassFixture<Library
 
         var found = await store.FindAsync(Vector(near: true), Code, [Source], limit: 5, default);
 
-        Assert.Equal(6, found.Count);
+        Assert.Equal(5, found.Count);
         Assert.Equal(0f, Assert.Single(found, p => p.Passage.Text == "Fault F-117: the belt is loose.").Score);
-        Assert.Equal(5, found.Count(p => p.Score == 1));
+        Assert.Equal(4, found.Count(p => p.Score == 1));
         Assert.Equal(5, (await store.FindAsync(Vector(near: true), "", [Source], limit: 5, default)).Count);
         Assert.DoesNotContain(await store.FindAsync(Vector(near: true), Code, ["another"], limit: 5, default), p => p.Source == Source);
     }
@@ -76,6 +78,38 @@ public sealed class RetrievalTests(LibraryServer server) : IClassFixture<Library
             () => library.SearchAsync(library.ScopeOf([]), "belt", Answerer.SearchLimitMax + 1, default));
         await library.TickAsync(source.Id, false, default);
         Assert.Empty(await library.SearchAsync(library.ScopeOf([]), "loose belt", 1, default));
+    }
+
+    [Theory, InlineData(11), InlineData(120)]
+    public async Task Copies_of_a_file_and_a_pasted_image_crowd_out_no_other_hit(int copies)
+    {
+        var image = Convert.ToBase64String(new Random(1).GetItems<byte>([.. Enumerable.Range(0, 256).Select(i => (byte)i)], 60_000));
+        var folder = server.Write(_alias,
+        [
+            ("kitchen.md", $"# Kitchen\n\nThe worktop is oak.\n\n![plan](data:image/png;base64,{image})\n"),
+            ("letter.md", "From June the landlord raises the rent to 950."),
+            .. Enumerable.Range(0, copies).Select(i => ($"backup/{i}/lease.md", "The rent for the flat is due monthly.")),
+        ]);
+        using var library = await server.OpenAsync(_alias);
+        await library.AddFolderAsync(folder, null, default);
+        var rent = await library.SearchAsync(library.ScopeOf([]), "rent for the flat", 10, default);
+        Assert.Equal(["lease.md", "letter.md"], rent.Take(2).Select(hit => Path.GetFileName(hit.Path)));
+        var kitchen = await library.SearchAsync(library.ScopeOf([]), "kitchen", 100, default);
+        Assert.InRange(Assert.Single(kitchen, hit => hit.Path == "kitchen.md").Passage.Text.Length, 1, 100);
+    }
+
+    [Theory]
+    [InlineData("---\ntags: Tax, café\n---\nText.", true)]
+    [InlineData("---\nTag: \"#tax #cafe\u0301\"\n---\nText.", true)]
+    [InlineData("---\ntags: [tax]\n---\nA receipt from the #Café.", true)]
+    [InlineData("A #tax receipt, not a `#café` or page#café.", false)]
+    public async Task Tags_match_however_they_are_written(string text, bool matches)
+    {
+        using var library = await server.OpenAsync(_alias);
+        await library.AddFolderAsync(server.Write(_alias, ("a.md", text)), null, default);
+        var filter = new FileFilter(Properties: new() { ["tags"] = JsonSerializer.SerializeToElement("#TAX, café") });
+        var listed = await new ListTool(filter, false, 10, 0).RunAsync(library, library.ScopeOf([]), default);
+        Assert.Equal(matches, JsonSerializer.Serialize(listed).Contains("a.md", StringComparison.Ordinal));
     }
 
     private Task<PassageStore> OpenAsync(MilvusClient client) =>

@@ -100,6 +100,18 @@ public sealed class PdfTests
             texts.Select((text, i) => (left, top + (14 * i), 11.0, text));
     }
 
+    /// <param name="space">The gap between the words of one row, which is wide in justified text.</param>
+    [Theory, InlineData(" "), InlineData("      ")]
+    public void Three_columns_are_read_one_after_the_other(string space)
+    {
+        string[] places = ["harbor", "garden", "museum"], gates = ["red", "blue", "old", "new", "north", "south", "east", "west"];
+        var lines = places.Index().SelectMany(_ => gates.Index(), (place, gate) =>
+            (40.0 + (180 * place.Index), 11.0 * gate.Index, 9.0, Text: gate.Index == 3
+                ? string.Join(space, "the", place.Item, "stays", "shut")
+                : $"the {place.Item} opens its {gate.Item} gate and then")).ToArray();
+        Assert.Equal(string.Join(' ', lines.Select(l => l.Text.Replace(space, " "))), string.Join(' ', Read(Samples.PdfTexts(lines))));
+    }
+
     private static IEnumerable<string> Read(byte[] pdf)
     {
         var document = DocumentReader.Read("a.pdf", pdf);

@@ -1,21 +1,40 @@
 // Calls to the program that serves this page. A failed request throws an Error whose message is meant for the user.
 
+const LOST = 'The program behind this page does not answer. Start it again, then reload the page.';
+
+function lost(error) {
+  throw error.name === 'AbortError' ? error : new Error(LOST);
+}
+
 async function reply(request) {
-  let response;
-  try {
-    response = await request;
-  } catch (error) {
-    if (error.name === 'AbortError') throw error;
-    throw new Error('The program behind this page does not answer. Start it again, then reload the page.');
-  }
+  const response = await Promise.resolve(request).catch(lost);
   const text = await response.text();
   const value = text && response.headers.get('Content-Type')?.includes('json') ? JSON.parse(text) : null;
   if (!response.ok) throw new Error(value?.error ?? `The program behind this page answered ${response.status}.`);
   return value;
 }
 
-export const post = (path, value = {}) =>
-  reply(fetch(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(value) }));
+const send = (path, value, signal) =>
+  fetch(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(value), signal });
+
+export const post = (path, value = {}) => reply(send(path, value));
+
+/** Asks a question, and returns the finished answer. Until then, `onUpdate` receives the answer so far. */
+export async function chat(text, conversation, onUpdate, signal) {
+  const response = await send('/api/chat', { text, conversation }, signal).catch(lost);
+  if (!response.ok) return reply(response);
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = '', partial, chunk; !(chunk = await reader.read().catch(lost)).done;) {
+    const lines = (rest + chunk.value).split('\n');
+    rest = lines.pop();
+    for (const { quoted, written, answer } of lines.map(line => JSON.parse(line))) {
+      if (answer) return answer;
+      partial = quoted ?? { ...partial, written };
+    }
+    if (partial) onUpdate?.(partial);
+  }
+  throw new Error(LOST);
+}
 
 export async function upload(path, file) {
   // Otherwise an unreadable file would be reported as a network error.

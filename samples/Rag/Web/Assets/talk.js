@@ -1,4 +1,5 @@
-import { post } from './api.js';
+import { answerBody, promptOf } from './answer.js';
+import { chat, post } from './api.js';
 import { byId, duration, el } from './dom.js';
 
 const KEPT_MAX = 50;
@@ -12,7 +13,17 @@ export function mountTalk({ open, log, onAdded }) {
   const [turns, form, box] = [byId('turns'), byId('ask'), byId('question')];
   const kept = JSON.parse(sessionStorage.getItem(KEY) ?? '[]');
   const [elements, stale] = [new WeakMap(), new Set()];
-  let [lastQuestion, changes, isRefreshing] = [null, 0, false];
+  let [lastQuestion, lastQuery, changes, isRefreshing] = [null, null, 0, false];
+  let conversation = Promise.resolve(kept.findLast(entry => 'next' in entry)?.next ?? null); // Settles when the last question is answered.
+  let stopWriting;
+
+  byId('new-subject').addEventListener('click', () => {
+    conversation = Promise.resolve(null);
+    kept.forEach(entry => delete entry.next);
+    keep();
+    byId('new-subject').hidden = true;
+    box.focus();
+  });
 
   form.addEventListener('submit', event => {
     event.preventDefault();
@@ -62,31 +73,60 @@ export function mountTalk({ open, log, onAdded }) {
     element.scrollIntoView({ block: 'nearest' });
   }
 
+  /** A new question stops the answer that is being written, and continues its conversation. */
   function ask(question) {
-    const [search, changesBefore] = [log.nextSearch(), changes];
-    return pending(question, () => post('/api/ask', { text: question }), (element, answer) => {
-      lastQuestion = question;
-      const entry = { question, answer };
-      const shown = showAnswer(entry);
-      element.replaceWith(shown);
-      keep(entry);
-      reveal(answer);
-      tellWait(shown, search);
-      if (changes !== changesBefore) refresh(() => false); // A file changed while this question was in flight.
-    });
+    stopWriting?.abort();
+    const element = turn(el('h3', {}, question), el('p', { class: 'meta' }, '…'));
+    conversation = conversation.then(earlier => answerInto(element, { question, earlier }).catch(error => {
+      element.replaceChildren(element.firstChild, el('p', { class: 'bad' }, error.message));
+      return earlier;
+    }));
+  }
+
+  async function answerInto(element, entry) {
+    const [search, changesBefore, stop] = [log.nextSearch(), changes, new AbortController()];
+    const stopButton = el('button', { class: 'stop', type: 'button', onclick: () => stop.abort() }, 'Stop');
+    element.setAttribute('aria-busy', 'true');
+    try {
+      entry.answer = await chat(entry.question, entry.earlier, partial => {
+        if (!entry.answer) {
+          element.lastChild.replaceWith(stopButton, answerBody(partial, open));
+          element.scrollIntoView({ block: 'nearest' });
+          stopWriting = stop;
+        }
+        element.lastChild.replaceWith(answerBody(entry.answer = partial, open));
+      }, stop.signal);
+    } catch (error) {
+      if (!entry.answer) throw error;
+      entry.answer.notice = stop.signal.aborted ? 'Stopped.' : error.message;
+    } finally {
+      element.removeAttribute('aria-busy');
+    }
+    const { answer } = entry;
+    [lastQuestion, lastQuery, entry.next] = [entry.question, answer.context?.query ?? entry.question, answer.context?.conversation ?? null];
+    elements.set(entry, element);
+    element.replaceChildren(...answerParts(entry).filter(Boolean));
+    element.scrollIntoView({ block: 'nearest' });
+    byId('new-subject').hidden = false;
+    keep(entry);
+    reveal(answer);
+    tellWait(element, search);
+    if (changes !== changesBefore) refresh(() => false); // A file changed while this question was in flight.
+    return entry.next;
   }
 
   /** Asks the latest questions again, and the older ones that quote a changed file: one at a time, newest first. */
   async function refresh(isChanged) {
     changes++;
     kept.filter(entry => entry.answer).reverse()
-      .filter((entry, age) => age < FOLLOWED_MAX || entry.answer.quotes.some(isChanged)).forEach(entry => stale.add(entry));
+      .filter((entry, age) => age < FOLLOWED_MAX || [...entry.answer.quotes, ...entry.answer.context?.passages ?? []].some(isChanged))
+      .forEach(entry => stale.add(entry));
     if (isRefreshing) return;
     isRefreshing = true;
     while (stale.size > 0) {
       for (const entry of [...stale]) {
         stale.delete(entry);
-        await post('/api/ask', { text: entry.question }).then(answer => update(entry, answer))
+        await chat(entry.question, entry.earlier).then(answer => update(entry, answer))
           .catch(error => update(entry, { ...entry.answer, notice: `This answer may be out of date. ${error.message}` }));
       }
       if (stale.size > 0) await new Promise(resolve => setTimeout(resolve, REFRESH_PAUSE_MS)); // Leaves CPU for a bulk load.
@@ -95,7 +135,7 @@ export function mountTalk({ open, log, onAdded }) {
   }
 
   function update(entry, answer) {
-    const content = ({ quotes, nearest, isUnsure, notice }) => JSON.stringify([quotes, nearest, isUnsure, notice]);
+    const content = ({ quotes, nearest, isUnsure, notice, context }) => JSON.stringify([quotes, nearest, isUnsure, notice, context?.prompt]);
     if (content(answer) === content(entry.answer)) return;
     const [before, after] = [entry.answer, answer].map(({ isKnown, quotes }) => isKnown ? quotes.map(quote => quote.text) : ['I don’t know.']);
     const [isReworded, isMoved] = [before.join() !== after.join(), answer.quotes[0]?.path !== entry.answer.quotes[0]?.path];
@@ -127,37 +167,17 @@ export function mountTalk({ open, log, onAdded }) {
     return [
       isAgain && el('p', { class: 'again' }, 'asked again automatically'),
       el('h3', {}, question),
+      answer.context?.isFollowUp && el('p', { class: 'subject' }, `Follow-up about: ${answer.context.conversation.subject}`),
       replaced && el('p', { class: 'updated' }, el('strong', {}, 'Updated'), el('del', {}, replaced.join(' '))),
       answer.notice && el('p', { class: 'notice' }, answer.notice),
-      el('div', { class: answer.isKnown && !answer.isUnsure ? 'answer' : 'answer muted' },
-        answer.isUnsure && el('p', { class: 'unsure' }, el('strong', {}, 'Unsure'), ' This is the best match, but it may not answer your question.'),
-        answer.written && el('div', { class: 'written' }, written(answer)),
-        answer.isKnown ? answer.quotes.map(quoted) : unknown(answer.nearest)),
+      answerBody(answer, open),
+      promptOf(answer),
       el('p', { class: 'meta' }, timing(answer.timing))];
   }
 
   const showNote = ({ sentence, untilAcknowledged, untilFound }) => turn(
     el('h3', {}, `+ ${sentence}`),
     el('p', { class: 'meta' }, `Stored durably after ${duration(untilAcknowledged)}; another connection found it ${duration(untilFound)} later.`));
-
-  const unknown = nearest => [
-    el('p', { class: 'unknown' }, nearest ? 'I don’t know. The closest match:' : 'I don’t know. The ticked sources contain no close match.'),
-    nearest && quoted(nearest),
-  ];
-
-  const quoted = quote => el('div', { class: 'quote' }, el('p', {}, quote.text), cite(quote));
-
-  function cite(quote, label) {
-    if (!quote.source) return el('span', { class: 'meta' }, 'a sentence that you added');
-    const place = quote.place ? `${quote.path}, ${quote.place}` : quote.path;
-    return el('button', { class: 'link cite', type: 'button', title: quote.heading, 'aria-label': `Show ${place}`, onclick: () => open(quote) }, label ?? place);
-  }
-
-  /** Text written by a language model, in which [2] links to the second quote. */
-  const written = ({ written: text, quotes }) => text.split(/(\[\d+\])/).map(piece => {
-    const quote = /^\[\d+\]$/.test(piece) && quotes.find(one => one.number === Number(piece.slice(1, -1)));
-    return quote ? cite(quote, piece) : piece;
-  });
 
   const timing = ({ embedding, searching, answering }) =>
     `${duration(embedding + searching + answering)}: embedded in ${duration(embedding)}, searched in ${duration(searching)}, answered in ${duration(answering)}`;
@@ -171,7 +191,9 @@ export function mountTalk({ open, log, onAdded }) {
     if (entry.answer) showAnswer(entry);
     else showNote(entry.receipt);
     lastQuestion = entry.question ?? lastQuestion;
+    lastQuery = entry.answer?.context?.query ?? entry.question ?? lastQuery;
   }
+  byId('new-subject').hidden = !kept.some(entry => entry.next);
 
   return {
     ask,
@@ -185,7 +207,8 @@ export function mountTalk({ open, log, onAdded }) {
         ? [el('span', {}, 'Or ask MiniMilvus about itself:'), ...EXAMPLES.map(text => el('button', { type: 'button', onclick: () => ask(text) }, text))]
         : []);
     },
-    get lastQuestion() { return lastQuestion; },
+    /** The last question, in a form that needs no conversation. */
+    get lastQuestion() { return lastQuery; },
     answeredAgain(question, answer) {
       keep({ question, answer, isAgain: true });
       showAnswer(kept.at(-1));

@@ -1,0 +1,96 @@
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Rag.Answering;
+using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Tests.Support;
+
+namespace MiniMilvus.Rag.Tests.Library;
+
+public sealed class ConversationTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
+{
+    private const string First = "Who installed the boiler?";
+    private readonly string _alias = server.NewAlias();
+    private readonly ScriptedChat _model = new(["The code is 7731 [1]."]);
+    private DocumentLibrary _library = null!;
+    private Source _notes = null!;
+
+    public async Task InitializeAsync()
+    {
+        _library = await server.OpenAsync(_alias, writer: _model.AsWriter());
+        _notes = await _library.AddFolderAsync(
+            server.Write(
+                _alias,
+                ("boiler.md",
+                    "# Boiler\n\nHarbor Heating installed it.\n\n## Invoice\n\nIt cost **4,180** euros.\n\n## Warranty\n\nTwo years.\n"),
+                ("sofa.md", "It cost 300 euros.\n\n## Warranty\n\nFive years.\n"), ("lake.md", "It is safe to swim in the lake.")),
+            null, default);
+    }
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    public void Dispose()
+    {
+        _library.Dispose();
+        _model.Dispose();
+    }
+
+    [Theory]
+    [InlineData("How much did it cost?", true, "4,180")]
+    [InlineData("And the warranty?", true, "Two years")]
+    [InlineData("How long is the warranty?", true, "Two years")]
+    [InlineData("How much did the sofa cost?", false, "300 euros")]
+    [InlineData("Is it safe to swim?", false, "lake")]
+    [InlineData("Which lake is there?", false, "lake")]
+    public async Task Follow_up_keeps_its_subject_and_a_new_subject_starts_clean(string question, bool isFollowUp, string quoted)
+    {
+        var answer = await AskAsync(question, await AskAsync(First));
+        Assert.Contains(quoted, answer.Quotes[0].Text, StringComparison.Ordinal);
+        Assert.Equal((isFollowUp, isFollowUp, isFollowUp), (answer.Context!.IsFollowUp, WasSent(First), WasSent("7731")));
+        Assert.Equal(isFollowUp ? $"{question} (boiler)" : question, answer.Context.Query);
+    }
+
+    [Fact]
+    public async Task Question_of_another_client_is_no_follow_up()
+    {
+        await AskAsync(First);
+        Assert.False((await AskAsync("How much did it cost?")).Context!.IsFollowUp || WasSent(First));
+    }
+
+    /// <summary>The first answer has left the history by then, but the later ones may repeat it.</summary>
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Answers_leave_the_history_when_their_evidence_is_withdrawn(bool isDeleted)
+    {
+        var folder = server.Write(_alias, ("secret/boiler code.md", "The code of the boiler is 7731."));
+        var secret = await _library.AddFolderAsync(Path.Combine(folder, "boiler code.md"), null, default);
+        var answer = await AskAsync(First);
+        for (var i = 0; i < 4; i++)
+        {
+            answer = await AskAsync("Why is that?", answer);
+        }
+        File.Delete(isDeleted ? secret.Folder! : Path.Combine(folder, "none"));
+        await (isDeleted ? _library.RefreshAsync(secret.Id, null, default) : _library.TickAsync(secret.Id, false, default));
+        await AskAsync("How much did it cost?", answer);
+        Assert.True(WasSent("Earlier question: Why is that?") && !WasSent("7731"), _model.Prompt);
+    }
+
+    [Fact]
+    public async Task Model_gets_the_best_distinct_hits_of_the_search_as_written()
+    {
+        server.Write(_alias, [.. Enumerable.Range(0, 30).Select(i => ($"{i}.md", $"Policy {i / 2} is an *insurance*."))]);
+        await _library.RefreshAsync(null, default);
+        var answer = await AskAsync("Which insurance is there?");
+        var hits = await _library.SearchAsync(_library.ScopeOf([]), "Which insurance is there?", 10 - Answerer.QuotesMax, default);
+        Assert.Equal(10, answer.Context!.Passages.DistinctBy(p => p.Text).Count());
+        Assert.All(hits, hit => Assert.True(WasSent($"] {hit.Path} ({hit.Passage.Heading})\n{hit.Passage.Text}")));
+        Assert.All(answer.Quotes, quote => Assert.Equal(quote.Path, answer.Context.Passages.Single(p => p.Number == quote.Number).Path));
+        Assert.Equal(_notes.Id, answer.Context.Passages[^1].Source);
+    }
+
+    [Fact]
+    public async Task Malformed_conversation_is_rejected() =>
+        await Assert.ThrowsAsync<MiniMilvusException>(() => _library.QuoteAsync("Why?", new Conversation("a", default, []), default));
+
+    private bool WasSent(string text) => _model.Prompt.Contains(text, StringComparison.Ordinal);
+
+    private async Task<Answer> AskAsync(string question, Answer? after = null) =>
+        await _library.WriteAsync(await _library.QuoteAsync(question, after?.Context!.Conversation, default), onText: null, default);
+}
