@@ -45,6 +45,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
         var error = await Assert.ThrowsAsync<MiniMilvusException>(() => EmbeddedMilvus.OpenAsync(_folder.Path));
 
         Assert.Equal(ErrorKind.Conflict, error.Kind);
+        Assert.Contains("through a server", error.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<MiniMilvusException>(() => EmbeddedMilvus.OpenAsync(_folder.Path)); // The failure kept the lock.
         await InsertAsync(points, 1);
         Assert.Equal([1], await SearchAsync(db.Client));

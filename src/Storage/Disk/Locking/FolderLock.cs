@@ -87,7 +87,7 @@ public sealed class FolderLock : IDisposable
                 ErrorKind.Conflict,
                 ErrorReason.NotReady,
                 $"folder {Path.GetFullPath(folder)} is in use by {Owner(folder)}: expected to be its only owner; "
-                + $"stop that process or use another folder ({e.Message})",
+                + $"stop that process or use another folder. Programs can share a database only through a server ({e.Message})",
                 e);
         }
     }
