@@ -1,5 +1,6 @@
 using MiniMilvus.Freshness;
 using MiniMilvus.Freshness.Runbooks;
+using MiniMilvus.Freshness.Soak;
 
 return await new SampleProgram(
     "Freshness",
@@ -7,9 +8,10 @@ return await new SampleProgram(
     Visibility.Summary,
     RunOptions.Text(Visibility.ProbesOption, "N", "visibility: probes for each rate and level (default 500; with --quick 60)"),
     RunOptions.Text(Saturation.RatesOption, "A,B,C", "saturation: the rates to offer, in rows/s (default: rising until saturation)"),
-    RunOptions.Text(Tenants.CountsOption, "A,B,C", "tenants: the numbers of collections (default 5,20,80; with --quick 4,16)"))
+    RunOptions.Text(Tenants.CountsOption, "A,B,C", "The collections of tenants (default 5,20,80) or soak (300); fewer with --quick"),
+    RunOptions.Text(SoakExperiment.SecondsOption, "S", "soak: the duration of the load (default 3600; with --quick 60)"))
 {
-    Validate = Saturation.Validate,
+    Validate = (Action<RunSettings>)Saturation.Validate + SoakExperiment.Validate,
     IsFlushBudgetSpent = true,
     Commands = [new RunbookCommand()],
 }.RunAsync(args);

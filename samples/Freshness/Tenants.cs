@@ -34,6 +34,18 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
         return [.. Enumerable.Range(1, tenants).Select(rank => 1.0 / rank / total)];
     }
 
+    /// <summary>A random tenant, in proportion to its share.</summary>
+    public static int Choose(double[] shares, Random random)
+    {
+        var (left, tenant) = (random.NextDouble(), 0);
+        while (tenant < shares.Length - 1 && (left -= shares[tenant]) > 0)
+        {
+            tenant++;
+        }
+
+        return tenant;
+    }
+
     /// <summary>
     /// How often a collection with random writes is flushed. Its segment begins with a write, and is sealed at the first pause of
     /// <paramref name="idle"/> seconds or at the age of <paramref name="ageMax"/> seconds. A short run sees neither.
@@ -148,12 +160,7 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
 
         async Task<bool> ProbeAsync(Request request)
         {
-            var (left, tenant) = (random.NextDouble(), 0);
-            while (tenant < shares.Length - 1 && (left -= shares[tenant]) > 0)
-            {
-                tenant++;
-            }
-
+            var tenant = Choose(shares, random);
             written[tenant] = true;
             await FindAsync(tenants[tenant], (await tenants[tenant].InsertAsync(1, ct)).Key);
             return true;

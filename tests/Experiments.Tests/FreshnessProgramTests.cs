@@ -46,6 +46,21 @@ public sealed class FreshnessProgramTests : IDisposable
     }
 
     [Fact]
+    public async Task Soak_checks_every_collection_after_the_kill()
+    {
+        var (code, errors) = await RunAsync("--quick", "--soak", "--seconds", "6", "--collections", "3", "--backends", "bucket");
+
+        Assert.True(code == 0, errors);
+        var samples = (await File.ReadAllLinesAsync(Path.Combine(Folder, "samples.csv"))).Select(line => line.Split(','))
+            .ToLookup(s => s[6]);
+        Assert.InRange(samples["audited_rows"].Count(), 4, 6);
+        Assert.True(samples["audited_rows"].Max(s => double.Parse(s[7])) > 200);
+        Assert.Equal(4, samples["latency_ms"].DistinctBy(s => s[4]).Count());
+        Assert.All(samples["objects"], s => Assert.True(double.Parse(s[7]) > 0));
+        Assert.Contains("Stored data", await File.ReadAllTextAsync(Path.Combine(Folder, "soak.svg")));
+    }
+
+    [Fact]
     public void Busy_tenant_is_flushed_by_age_and_a_rare_one_after_each_write()
     {
         Assert.Equal([6 / 11.0, 3 / 11.0, 2 / 11.0], Tenants.ZipfShares(3), (a, b) => Math.Abs(a - b) < 1e-9);

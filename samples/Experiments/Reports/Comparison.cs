@@ -34,7 +34,7 @@ internal static class Comparison
 
         var plots = Report.WritePlots(folder, [.. Label(samplesA, "A"), .. Label(samplesB, "B")], experiments, [recordA, recordB]);
         string[] violations = [.. recordA.Violations.Select(v => $"A: {v}"), .. recordB.Violations.Select(v => $"B: {v}")];
-        string[] runs = [$"A: {a} ({Report.Summary(recordA, samplesA.Count)})", $"B: {b} ({Report.Summary(recordB, samplesB.Count)})"];
+        string[] runs = [$"A: {a} ({Report.Summary(recordA, samplesA)})", $"B: {b} ({Report.Summary(recordB, samplesB)})"];
         var summary = Summarize(common, onlyA, onlyB);
         var changes = common.Where(d => d.IsMeasurable).OrderBy(d => d.Verdict).Select(Row).ToList();
         var properties = DifferentProperties(recordA, recordB);

@@ -51,7 +51,7 @@ internal static class Report
             Html.Violations(record.Violations),
             Banner(record, "This run"),
             Html.Element("h1", title),
-            Html.Element("p", Summary(record, samples.Count), "soft"),
+            Html.Element("p", Summary(record, samples), "soft"),
             Html.List(record.Notes),
             samples.Count == 0 ? Html.Element("p", "No trial finished, so there is nothing to plot.") : "",
             .. plots.Select(plot => plot.Html),
@@ -125,11 +125,15 @@ internal static class Report
             .Select(p => KeyValuePair.Create(p.Name, Convert.ToString(p.Value, CultureInfo.InvariantCulture)!)));
     }
 
-    public static string Summary(RunRecord record, int samples) => string.Create(CultureInfo.InvariantCulture,
-        $"{record.Started.UtcDateTime:yyyy-MM-dd HH:mm} UTC · {string.Join(", ", record.Settings.Backends)} · {record.Settings.Repeats} "
-        + $"{(record.Settings.Repeats == 1 ? "repeat" : "repeats")}{(record.Settings.IsQuick ? " (quick)" : "")} · "
-        + $"{samples:N0} samples in {record.ElapsedSeconds:N0} s · {record.Machine.Cores} cores · "
-        + $"commit {string.Concat(record.Commit.Take(8))}");
+    public static string Summary(RunRecord record, IReadOnlyList<Sample> samples)
+    {
+        var repeats = samples.Select(sample => sample.Repeat).DefaultIfEmpty().Max();
+        return string.Create(CultureInfo.InvariantCulture,
+            $"{record.Started.UtcDateTime:yyyy-MM-dd HH:mm} UTC · {string.Join(", ", record.Settings.Backends)} · {repeats} "
+            + $"{(repeats == 1 ? "repeat" : "repeats")}{(record.Settings.IsQuick ? " (quick)" : "")} · "
+            + $"{samples.Count:N0} samples in {record.ElapsedSeconds:N0} s · {record.Machine.Cores} cores · "
+            + $"commit {string.Concat(record.Commit.Take(8))}");
+    }
 
     private static IEnumerable<string> Footnotes(List<Sample> samples, RunRecord[] runs)
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.IO.Enumeration;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
@@ -28,6 +29,10 @@ internal sealed class OwnServer : Server
     public HostOptions Options => ServerSettings.Parse(_request.Settings).Options;
 
     public override bool IsRunning => _process is { HasExited: false };
+
+    public ProcessTree Usage => new(Process.Id);
+
+    private bool HasRealBucket => _request.BucketLatencyMs is null && _request.Settings["StorageType"] == "Remote";
 
     private ServerProcess Process => _process ?? throw new InvalidOperationException("the server is not running");
 
@@ -138,6 +143,22 @@ internal sealed class OwnServer : Server
     public Task<ObjectRequestTotals> ObjectRequestsAsync(string prefix, CancellationToken ct) =>
         Process.AskAsync<ObjectRequestTotals>(new ServerCommand.CountRequests(prefix), ct);
 
+    /// <summary>The size of each object in the bucket, or of each file in the data folder if there is no bucket.</summary>
+    public async Task<List<long>> ObjectSizesAsync(CancellationToken ct)
+    {
+        if (!HasRealBucket)
+        {
+            var folder = _request.BucketLatencyMs is null ? Folder : Path.Combine(Folder, ServeVerb.BucketFolder);
+            return [.. new FileSystemEnumerable<long>(folder, (ref entry) => entry.Length, new() { RecurseSubdirectories = true })
+            {
+                ShouldIncludePredicate = (ref entry) => !entry.IsDirectory,
+            }];
+        }
+
+        using var bucket = await S3ObjectStore.OpenAsync(Stores.S3Of(Options.Minio), TimeProvider.System, ct);
+        return await bucket.ListAsync("", ct).Select(found => found.Bytes).ToListAsync(ct);
+    }
+
     public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
@@ -153,7 +174,7 @@ internal sealed class OwnServer : Server
             Directory.Delete(Folder, recursive: true);
         }
 
-        if (hasStarted && _request.BucketLatencyMs is null && _request.Settings["StorageType"] == "Remote")
+        if (hasStarted && HasRealBucket)
         {
             await DeleteObjectsAsync(Options);
         }

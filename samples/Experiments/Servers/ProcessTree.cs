@@ -20,6 +20,8 @@ internal sealed class ProcessTree(int root)
 
     public double AnonymousBytes => !OperatingSystem.IsLinux() ? double.NaN : Bytes(root, "status", "RssAnon:");
 
+    public double Descriptors => !OperatingSystem.IsLinux() ? double.NaN : Directory.GetFileSystemEntries($"/proc/{root}/fd").Length;
+
     /// <summary>The bytes passed to write calls. The counter write_bytes would charge a whole folio for each small append.</summary>
     public double WrittenBytes => !File.Exists($"/proc/{root}/io") ? double.NaN : Members(root).SelectMany(id => Read(id, "io").Split('\n'))
         .Sum(line => line.Split(' ') is ["wchar:", var bytes] ? Number(bytes) : 0);

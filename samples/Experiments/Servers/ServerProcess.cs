@@ -57,6 +57,8 @@ internal sealed class ServerProcess : IAsyncDisposable
         _server.Process.StandardInput.WriteLine(JsonSerializer.Serialize(request));
     }
 
+    public int Id => _server.Id;
+
     public bool HasExited => _server.HasExited;
 
     public bool WasReady { get; private set; }

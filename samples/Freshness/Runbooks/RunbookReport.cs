@@ -87,7 +87,7 @@ internal static class RunbookReport
         File.WriteAllText(path, Html.Page(title,
         [
             Html.Violations(record.Violations), Report.Banner(record, "This run"), Html.Element("h1", title),
-            Html.Element("p", Report.Summary(record, samples.Count), "soft"), Html.List(record.Notes), .. body,
+            Html.Element("p", Report.Summary(record, samples), "soft"), Html.List(record.Notes), .. body,
             Html.Element("h2", "Method"),
             Html.Element("p", "Tables show the median of the repeats, with their range in brackets. A dash means not measured, or too few "
                 + "samples: except in a burst, p99 needs 500. Latencies in tables end at the first kill. "

@@ -1,0 +1,148 @@
+namespace MiniMilvus.Freshness.Soak;
+
+/// <summary>A collection of documents with text, metadata and vectors. Every read is Strong and is checked against the ledger.</summary>
+internal sealed class DocumentCollection(Trial trial, Server server, int documents, int seed)
+{
+    private const int Hits = 10, PageDocuments = 100;
+    private const SimilarityMetricType Metric = SimilarityMetricType.L2;
+    private readonly string _name = $"soak_{Guid.NewGuid():N}";
+
+    public DocumentLedger Ledger { get; } = new(documents, seed);
+
+    public MilvusCollection Writer => server.Writer.GetCollection(_name);
+
+    public MilvusCollection Reader => server.Reader.GetCollection(_name);
+
+    private IEnumerable<int> All => Enumerable.Range(0, documents);
+
+    /// <summary>Creates the collection with the first version of every document.</summary>
+    public async Task CreateAsync(CancellationToken ct)
+    {
+        var schema = new CollectionSchema
+        {
+            Fields =
+            {
+                FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.CreateJson("metadata"),
+                FieldSchema.CreateVarchar("text", maxLength: 2000, enableAnalyzer: true), FieldSchema.CreateSparseFloatVector("words"),
+                FieldSchema.CreateFloatVector("vector", SyntheticVectors.Dimension),
+            },
+            Functions = { FunctionSchema.CreateBm25("bm25", "text", "words") },
+        };
+        await server.Writer.CreateCollectionAsync(_name, schema, cancellationToken: ct);
+        await Writer.CreateIndexAsync("vector", IndexType.Hnsw, Metric, cancellationToken: ct);
+        await Writer.CreateIndexAsync("words", IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25, cancellationToken: ct);
+        await Writer.LoadAsync(ct);
+        await Writer.WaitForCollectionLoadAsync(TimeSpan.FromMilliseconds(50), TimeSpan.FromMinutes(1), cancellationToken: ct);
+        foreach (var page in All.Chunk(PageDocuments))
+        {
+            Array.ForEach(page, document => Ledger.Begin(document));
+            await WriteAsync(page, 1, ct);
+        }
+    }
+
+    /// <summary>Writes the next version of a document. Returns false if its previous write is still in progress.</summary>
+    public async Task<bool> ReplaceAsync(int document, CancellationToken ct)
+    {
+        if (Ledger.Begin(document) is not { } version)
+        {
+            return false;
+        }
+
+        await WriteAsync([document], version, ct);
+        return true;
+    }
+
+    /// <summary>Must return the whole document in one version, unless it may be deleted.</summary>
+    public async Task SearchDocumentAsync(int document, CancellationToken ct)
+    {
+        var (sent, parameters) = (trial.Clock.Now, Filtered($"metadata['document'] == {document}"));
+        Check(await Reader.SearchAsync("vector", Query(document), Metric, Hits, parameters, ct), sent, d => d == document, [document]);
+    }
+
+    public async Task SearchTeamAsync(int document, CancellationToken ct)
+    {
+        var (sent, team) = (trial.Clock.Now, document % DocumentLedger.Teams);
+        var found = await Reader.SearchAsync("vector", Query(document), Metric, Hits, Filtered($"metadata['team'] == {team}"), ct);
+        Check(found, sent, d => d % DocumentLedger.Teams == team, []);
+    }
+
+    public async Task SearchHybridAsync(int document, CancellationToken ct)
+    {
+        var (sent, words) = (trial.Clock.Now, string.Join(' ', Ledger.Text(document, 0).Split(' ').Take(5)));
+        var found = await Reader.HybridSearchAsync(
+            [new TextAnnSearchRequest("words", [words], Hits), new VectorAnnSearchRequest<float>("vector", Query(document), Metric, Hits)],
+            new RrfReranker(), Hits, new() { ConsistencyLevel = ConsistencyLevel.Strong, OutputFields = ["metadata", "text"] }, ct);
+        Check(found, sent, _ => true, []);
+    }
+
+    /// <summary>Reads and checks every row. No write may be in progress.</summary>
+    /// <returns>The version of each row.</returns>
+    public async Task<Dictionary<long, int>> AuditAsync(CancellationToken ct)
+    {
+        var (sent, versions) = (trial.Clock.Now, new Dictionary<long, int>());
+        foreach (var page in All.Chunk(PageDocuments))
+        {
+            var columns = await Reader.QueryAsync(
+                $"id >= {page[0] * DocumentLedger.Passages} and id < {(page[^1] + 1) * DocumentLedger.Passages}",
+                new() { ConsistencyLevel = ConsistencyLevel.Strong, OutputFields = ["id", "metadata", "text", "vector"] }, ct);
+            var rows = Passage.Of(columns.Column<long>("id").Data, columns);
+            var vectors = columns.OfType<FloatVectorFieldData>().Single();
+            Report(Ledger.Check(rows, sent, page));
+            Report(rows.Where((row, i) => !vectors[i].Span.SequenceEqual(Ledger.Vector(row.Key, row.Version)))
+                .Select(row => $"row {row.Key} has a changed vector").FirstOrDefault());
+            rows.ForEach(row => versions[row.Key] = row.Version);
+        }
+
+        // A query returns each key once, however many rows have it. Only the count reveals duplicates.
+        var count = await Reader.CountAsync(consistencyLevel: ConsistencyLevel.Strong, cancellationToken: ct);
+        Report(count == versions.Count ? null : $"the server counts {count:N0} rows for {versions.Count:N0} keys");
+        return versions;
+    }
+
+    private async Task WriteAsync(int[] written, int version, CancellationToken ct)
+    {
+        long[] keys = [.. written.SelectMany(DocumentLedger.Keys)];
+        FieldData[] columns =
+        [
+            FieldData.Create("id", keys),
+            FieldData.CreateJson("metadata", [.. keys.Select(key => DocumentLedger.Metadata((int)key / DocumentLedger.Passages, version))]),
+            FieldData.CreateVarChar("text", [.. keys.Select(key => Ledger.Text(key, version))]),
+            FieldData.CreateFloatVector("vector", [.. keys.Select(key => new ReadOnlyMemory<float>(Ledger.Vector(key, version)))]),
+        ];
+        for (var deadline = trial.Clock.Now + Runbooks.Player.RequestSecondsMax; ;)
+        {
+            try
+            {
+                await (DocumentLedger.IsDeleted(version)
+                    ? Writer.DeleteAsync($"metadata['document'] in [{string.Join(',', written)}]", cancellationToken: ct)
+                    : Writer.UpsertAsync(columns, cancellationToken: ct));
+                Array.ForEach(written, document => Ledger.Acknowledge(document, version, trial.Clock.Now));
+                return;
+            }
+            catch (MilvusException e) when (e is { IsRetriable: true, IsOutcomeUnknown: false } && trial.Clock.Now < deadline)
+            {
+                trial.Note("a write was rejected and repeated", e.Message);
+                await Task.Delay(100, ct);
+            }
+        }
+    }
+
+    private static SearchParameters Filtered(string expression) =>
+        new() { Expression = expression, ConsistencyLevel = ConsistencyLevel.Strong, OutputFields = { "metadata", "text" } };
+
+    private ReadOnlyMemory<float>[] Query(int document) => [Ledger.Vector(document, 0)];
+
+    private void Check(SearchResults found, double sent, Func<int, bool> filter, int[] complete)
+    {
+        var rows = Passage.Of(found.Ids.LongIds ?? [], found.FieldsData);
+        Report(rows.TrueForAll(row => filter(row.Document)) ? Ledger.Check(rows, sent, complete) : "a hit does not match the filter");
+    }
+
+    private void Report(string? violation)
+    {
+        if (violation is not null)
+        {
+            trial.Violation($"in a collection of {documents:N0} documents, {violation}");
+        }
+    }
+}
