@@ -9,7 +9,7 @@ internal static partial class HeadlineTables
 {
     private const string Startup = "startup NATIVE COMPOSITE", Index = "index --data real", Embedded = "embedded --data real";
     private const string Vectors = "vectors --data real --plot docs/images/vector-servers.svg";
-    private const string Documents = "vectors --data documents";
+    private const string Documents = "vectors --data documents", Bucket = "bucket cold warm";
 
     private static readonly Row[] s_rows =
     [
@@ -17,26 +17,26 @@ internal static partial class HeadlineTables
         .. Filter("a tenth"),
         .. Filter("most rows"),
         .. Filter("one file"),
-        new("documents readme", Documents, "anonymous memory", "documents: memory at rest, without mapped files"),
+        new("documents", Documents, "anonymous memory", "documents: memory at rest, without mapped files"),
         .. Build("native"),
         .. Build("composite"),
         new("log", "wal throughput", "1 KiB records, 1 producer: against", "1 KiB records, one producer", "fastest write loop"),
         new("log", "wal throughput", "64 KiB records, 64 producers: against", "64 KiB records, 64 producers", "fastest write loop"),
         new("log", "wal throughput", "64 KiB records, 1 producer: against", "64 KiB records, one producer", "disk limit", "limit: best"),
-        new("log readme", "wal latency", "lone append of 4 KiB", "single 4 KiB append, p50", "write and sync"),
-        new("fresh readme", "ingest", "durable", "durable inserts, burst", "write and sync"),
-        new("fresh readme", "ingest", "sustained", "durable inserts, until indexed"),
+        new("log", "wal latency", "lone append of 4 KiB", "single 4 KiB append, p50", "write and sync"),
+        new("fresh", "ingest", "durable", "durable inserts, burst", "write and sync"),
+        new("fresh", "ingest", "sustained", "durable inserts, until indexed"),
         new("fresh", "ingest", "server memory", "memory after the last insert", "raw vectors"),
-        new("fresh readme", "freshness", "hit, p99", "acknowledgment to first hit, p99", "one insert, p50"),
+        new("fresh", "freshness", "hit, p99", "acknowledgment to first hit, p99", "one insert, p50"),
         new("fresh", "strong", "4 shards, during writes", "Strong search during writes to MinIO, p50", "Eventually"),
-        new("servers readme", Vectors, "k 10, recall 0.95, 8 clients: MiniMilvus", "eight clients, recall@10 0.95"),
-        new("servers readme", Vectors, "k 10, recall 0.99, 8 clients: MiniMilvus", "eight clients, recall@10 0.99"),
-        new("servers", Vectors, "k 100, recall 0.95, 8 clients: MiniMilvus", "eight clients, recall@100 0.95"),
-        new("servers readme", Vectors, "k 10, recall 0.95, one client: MiniMilvus", "one client, recall@10 0.95"),
+        new("servers", Vectors, "k 10, recall 0.99, 8 clients: MiniMilvus", "eight clients, recall@10 0.99"),
+        new("servers", Vectors, "k 100, recall 0.99, 8 clients: MiniMilvus", "eight clients, recall@100 0.99"),
+        new("servers", Vectors, "k 10, recall 0.99, one client: MiniMilvus", "one client, recall@10 0.99"),
         new("servers", Vectors, "MiniMilvus: CPU to load", "CPU to load and index", "Redis", "Redis.*: CPU to load"),
-        new("servers readme", Vectors, "MiniMilvus: resident", "memory with 40,000 embeddings", "Redis", "Redis.*: resident"),
-        new("embedded readme", Embedded, "warm search", "embedded: warm search"),
-        new("embedded readme", Embedded, "reopen", "embedded: reopen and first search"),
+        new("servers", Vectors, "MiniMilvus: fixed", "memory: fixed cost", "Redis", "Redis.*: fixed"),
+        new("servers", Vectors, "MiniMilvus: memory per row", "memory per row", "Redis", "Redis.*: memory per row"),
+        new("embedded", Embedded, "warm search", "embedded: warm search"),
+        new("embedded", Embedded, "reopen", "embedded: reopen and first search"),
         new("embedded", Embedded, "recall", "embedded: recall@10"),
         new("embedded", Embedded, "load", "embedded: load"),
         new("embedded", Embedded, "memory", "embedded: peak memory after reopening"),
@@ -47,6 +47,20 @@ internal static partial class HeadlineTables
         new("index", Index, "by whole vectors.*0.95", "at 0.95, without quantization"),
         new("index", Index, "filtered search, 10 %", "at 0.95, with a filter that passes 10%"),
         new("index", Index, "memory of graph", "memory of graph and vectors"),
+        new("quorum", "wal quorum", "lone append of 1 KiB, p50", "single 1 KiB append, p50", "minimal sender"),
+        new("quorum", "wal quorum", "lone append of 1 KiB, p99", "the same, p99", "minimal sender"),
+        new("quorum", "wal quorum", "1 KiB records: acked", "1 KiB records, one producer", "minimal sender"),
+        new("s3", "wal s3", "1 KiB records, 1 producer: against", "1 KiB records, one producer", "AWS SDK"),
+        new("s3", "wal s3", "64 KiB records, 1 producer: against", "64 KiB records, one producer", "AWS SDK"),
+        new("s3", "wal s3", "1 KiB records: catch-up", "verified read of 1 KiB records", "AWS SDK"),
+        new("s3", "wal s3", "lone append", "single 4 KiB append, `maxInterval` 0, p50", "one PUT"),
+        new("subscribe", "subscribe", "tail, ack to subscriber, p99", "acknowledgment to subscriber, p99"),
+        new("subscribe", "subscribe", "tail, send to subscriber, p99", "send to subscriber, p99"),
+        new("subscribe", "subscribe", "catch-up, 100 rows", "catch-up, 100 rows per write"),
+        new("bucket", Bucket, "warm: search time", "warm search"),
+        new("bucket", Bucket, "no cache: search time", "cold search", "warm", "warm: search time"),
+        new("bucket", Bucket, "restarted: search time", "first search after a restart", "cold", "no cache: search time"),
+        new("bucket", Bucket, "no cache: recall", "cold search, recall@10", "warm", "warm: recall"),
     ];
 
     public static IEnumerable<string> Commands => s_rows.Select(row => row.Command).Distinct();
@@ -58,17 +72,20 @@ internal static partial class HeadlineTables
             File.WriteAllText(page, Generated().Replace(File.ReadAllText(page), m => m.Groups[1].Value + Text(m.Groups[2].Value)));
         }
 
-        string Text(string table) => table == "origin" ? origin : "| metric | measured | baseline | ratio |\n|---|---|---|---|\n"
-            + string.Join('\n', s_rows.Where(row => row.Tables.Split(' ').Contains(table)).Select(row => Line(row, results[row.Command])));
+        string Text(string table) => table switch
+        {
+            "origin" => origin,
+            "readme" => ReadmeTable.Write(pattern => Read(s_rows.Single(row => row.Pattern == pattern), results)),
+            _ => "| metric | measured | baseline | ratio |\n|---|---|---|---|\n"
+                + string.Join('\n', s_rows.Where(row => row.Table == table).Select(row => Line(row.Label, Read(row, results)))),
+        };
     }
 
     private static Row[] Filter(string name) =>
     [
-        new("documents readme", Documents, $"{name}, at rest: pgvector", $"document search, {name}"),
+        new("documents", Documents, $"{name}, at rest: pgvector", $"document search, {name}"),
         new("documents", Documents, $"{name}, at rest, metadata index: pgvector", "the same", "pgvector with B-trees"),
-        new("documents", Documents, $"{name}, at rest: Chroma", "the same"),
         new("documents", Documents, $"{name}, replacing.*pgvector", "while files are replaced", "pgvector with B-trees"),
-        new("documents", Documents, $"{name}, replacing.*Chroma", "the same"),
     ];
 
     private static Row[] Build(string kind) =>
@@ -80,21 +97,26 @@ internal static partial class HeadlineTables
         new("builds", $"search 30000 --server {kind.ToUpperInvariant()} --before JIT", "searches/s", $"{kind}: warm search", "JIT"),
     ];
 
-    private static string Line(Row row, IEnumerable<Measurement> results)
+    private static string Line(string label, Comparison figure)
+    {
+        var measured = $"{Round(figure.Value)} {figure.Unit}".TrimEnd();
+        return FormattableString.Invariant($"| {label} | {measured} | {figure.Peer}: {Round(figure.Baseline)} | {figure.Ratio:0.00} |");
+    }
+
+    private static Comparison Read(Row row, ILookup<string, Measurement> results)
     {
         var figure = Find(row.Pattern);
         var baseline = (row.BaselinePattern is null ? figure.Reference : Find(row.BaselinePattern).Value)
             ?? throw new FormatException($"{row.Command}: '{figure.Name}' has no baseline; install the peer and measure again");
         var unit = figure.Unit switch { "us" => "µs", "QPS" => "searches/s", var other => other };
-        return string.Create(CultureInfo.InvariantCulture, $"| {row.Label} | {Round(figure.Value)} {unit} | "
-            + $"{row.Baseline ?? figure.ReferenceName}: {Round(baseline)} | {figure.Value / baseline:0.00} |");
+        return new(figure.Value, baseline, unit, row.Baseline ?? figure.ReferenceName);
 
-        Measurement Find(string pattern) => results.FirstOrDefault(m => Regex.IsMatch(m.Name, pattern))
+        Measurement Find(string pattern) => results[row.Command].FirstOrDefault(m => Regex.IsMatch(m.Name, pattern))
             ?? throw new FormatException($"{row.Command}: expected a figure that matches '{pattern}', found none");
     }
 
-    private static string Round(double value) =>
-        double.Parse(value.ToString("G3", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture)
+    public static string Round(double value, int digits = 3) =>
+        double.Parse(value.ToString($"G{digits}", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture)
             .ToString("#,0.###", CultureInfo.InvariantCulture);
 
     [GeneratedRegex(@"(<!--headline:(\w+)-->\n).+(\n.+)*")]
@@ -103,5 +125,5 @@ internal static partial class HeadlineTables
     /// <param name="Pattern">Matches the name of a figure of the command.</param>
     /// <param name="BaselinePattern">Matches another figure, which replaces the first one's own reference.</param>
     private sealed record Row(
-        string Tables, string Command, string Pattern, string Label, string? Baseline = null, string? BaselinePattern = null);
+        string Table, string Command, string Pattern, string Label, string? Baseline = null, string? BaselinePattern = null);
 }

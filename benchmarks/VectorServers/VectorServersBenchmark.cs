@@ -10,6 +10,7 @@ namespace MiniMilvus.Benchmarks.VectorServers;
 internal static class VectorServersBenchmark
 {
     private const double TargetRecall = 0.95, SpeedupMin = 2, PeakPerVectorByteMax = 4;
+    private const int FixedCostRows = 1000;
 
     /// <param name="plot">The path of the SVG file.</param>
     public static async Task RunAsync(Report report, List<string> kind, int rows, int rounds, string plot)
@@ -30,6 +31,7 @@ internal static class VectorServersBenchmark
         var folder = Directory.CreateDirectory(Bench.NewFolder("vectors")).FullName;
         try
         {
+            var fixedBytes = await FixedCostsAsync(await Dataset.OpenAsync(report, kind, FixedCostRows), redis, folder);
             await using IVectorServer ours = new MiniMilvusServer(await ServerProcess.StartAsync(Path.Combine(folder, "minimilvus")));
             await using var redisServer = await RedisServer.StartAsync(redis, folder);
             await using var pgvectorServer = await PgvectorServer.StartAsync(postgres, folder, data);
@@ -40,8 +42,14 @@ internal static class VectorServersBenchmark
             var curves = await new EffortSweep(data, rounds, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);
             foreach (var server in servers)
             {
-                var resident = new ProcessTree(server.ProcessId).ResidentBytes / 1e6;
-                report.Add(Measurement.Info($"{server.Name}: resident memory after the searches", resident, "MB"));
+                var resident = new ProcessTree(server.ProcessId).ResidentBytes;
+                report.Add(Measurement.Info($"{server.Name}: resident memory after the searches", resident / 1e6, "MB"));
+                if (data.Rows > FixedCostRows && fixedBytes.TryGetValue(server.Name, out var bytes))
+                {
+                    report.Add(Measurement.Info($"{server.Name}: fixed memory", bytes / 1e6, "MB"));
+                    var perRow = (resident - bytes) / (data.Rows - FixedCostRows);
+                    report.Add(Measurement.Info($"{server.Name}: memory per row", perRow / 1e3, "KB"));
+                }
             }
 
             AddCurves(report, curves, redisServer.Name);
@@ -81,6 +89,17 @@ internal static class VectorServersBenchmark
         {
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    /// <summary>Resident bytes with few rows, after searches. An unused server has not yet compiled its code or grown its heap.</summary>
+    private static async Task<Dictionary<string, double>> FixedCostsAsync(Dataset few, string redis, string folder)
+    {
+        await using IVectorServer ours = new MiniMilvusServer(await ServerProcess.StartAsync(Path.Combine(folder, "few")));
+        await using var redisServer = await RedisServer.StartAsync(redis, folder);
+        IVectorServer[] servers = [ours, redisServer];
+        await Task.WhenAll(servers.Select(server => server.LoadAsync(few)));
+        await new EffortSweep(few, rounds: 1, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);
+        return servers.ToDictionary(server => server.Name, server => new ProcessTree(server.ProcessId).ResidentBytes);
     }
 
     private static async Task LoadAsync<T>(Report report, Dataset data, T[] servers, Func<T, Task> load)
