@@ -26,19 +26,30 @@ jobs:
       - name: Quantized search with narrower SIMD registers and without SIMD
         run: for off in AVX512 AVX2 HWIntrinsic; do sudo -E env "PATH=$PATH" "DOTNET_Enable$off=0" dotnet test tests/Index.Tests --filter FullyQualifiedName~Quantized || exit 1; done
 
-  quick:
+  # The commands of the README, in each platform's default shell.
+  readme:
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, windows-latest, macos-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
+      - run: dotnet run -c Release --project samples/Rag -- --no-page --ask "What is a timetick?"
       - run: dotnet test
+      - run: dotnet run -c Release --project samples/Freshness -- --quick
+      - run: dotnet run -c Release --project course -- check 1 --solution
+      - run: dotnet pack src/packages.slnf -o ../hello/packages
+      - name: Save the README's program
+        shell: bash
+        run: awk '/^```/ {copy = /csharp/; next} copy' README.md > ../hello/hello.cs
+      - run: |
+          cd ../hello
+          dotnet run hello.cs
       - run: dotnet build -c Release
       - name: The index on Arm
         if: matrix.os == 'macos-latest'

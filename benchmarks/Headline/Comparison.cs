@@ -4,4 +4,7 @@ namespace MiniMilvus.Benchmarks.Headline;
 internal sealed record Comparison(double Value, double Baseline, string Unit, string Peer)
 {
     public double Ratio => Value / Baseline;
+
+    /// <summary>The peer without its version or configuration.</summary>
+    public string Product => Peer.Split(' ')[0];
 }

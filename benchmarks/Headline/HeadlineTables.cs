@@ -100,7 +100,7 @@ internal static partial class HeadlineTables
     private static string Line(string label, Comparison figure)
     {
         var measured = $"{Round(figure.Value)} {figure.Unit}".TrimEnd();
-        return FormattableString.Invariant($"| {label} | {measured} | {figure.Peer}: {Round(figure.Baseline)} | {figure.Ratio:0.00} |");
+        return $"| {label} | {measured} | {figure.Peer}: {Round(figure.Baseline)} | {Round(figure.Ratio, digits: 2)} |";
     }
 
     private static Comparison Read(Row row, ILookup<string, Measurement> results)

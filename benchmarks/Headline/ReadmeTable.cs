@@ -17,9 +17,9 @@ internal static class ReadmeTable
     {
         return string.Join('\n',
             "| workload | compared with | result |", "|---|---|---|",
-            Documents("Ten texts, under a filter that passes a tenth of the rows", "a tenth"),
-            Documents("Ten texts from one file", "one file"),
-            Line("Ten keys, no filter, eight clients", ("", "k 10, recall 0.99, 8 clients: MiniMilvus", Speed)),
+            Documents("Search for ten texts, filtered to a tenth of the rows", "a tenth"),
+            Documents("Search for ten texts, filtered to one file", "one file"),
+            Line("Search for ten keys, with eight clients", ("", "k 10, recall 0.99, 8 clients: MiniMilvus", Speed)),
             Line("Loading and indexing", ("", "MiniMilvus: CPU to load", Cpu)),
             Line("Memory", ("As a fixed cost, ", "MiniMilvus: fixed", Memory), ("Per row, ", "MiniMilvus: memory per row", Memory)),
             Line("Embedded in a program", ("In a search, ", "warm search", Speed), ("From start to first answer, ", "reopen", Speed)));
@@ -29,8 +29,8 @@ internal static class ReadmeTable
             ("While files are replaced, ", $"{filter}, replacing.*pgvector", Cpu));
 
         string Line(string workload, params (string Condition, string Pattern, string Verb)[] claims) =>
-            $"| {workload} | {find(claims[0].Pattern).Peer} | "
-            + $"{string.Join(' ', claims.Select(claim => Sentence(claim.Condition, find(claim.Pattern), claim.Verb)))} |";
+            $"| {workload} | {find(claims[0].Pattern).Product} | "
+            + $"{string.Join("<br>", claims.Select(claim => Sentence(claim.Condition, find(claim.Pattern), claim.Verb)))} |";
     }
 
     private static string Sentence(string condition, Comparison figure, string verb)
@@ -38,7 +38,7 @@ internal static class ReadmeTable
         var isRate = figure.Unit.EndsWith("/s", StringComparison.Ordinal);
         var (factor, isOurs) = (Math.Max(figure.Ratio, 1 / figure.Ratio), isRate ? figure.Ratio > 1 : figure.Ratio < 1);
         var (better, worse) = isOurs ? (figure.Value, figure.Baseline) : (figure.Baseline, figure.Value);
-        var winner = isOurs ? "MiniMilvus" : figure.Peer.Split(' ')[0];
+        var winner = isOurs ? "MiniMilvus" : figure.Product;
         var verdict = factor < FactorMin ? $"{(condition == "" ? "Both" : "both")} are about equal"
             : $"**{winner}** {string.Format(CultureInfo.InvariantCulture, verb, 1 / factor, Round(factor, digits: 2))}";
         return $"{condition}{verdict} ({Round(better)} against {Round(worse)} {figure.Unit.Split(' ')[0]}).";

@@ -90,6 +90,15 @@ public sealed class DocumentTests
     }
 
     [Fact]
+    public void Workflow_runs_every_command_of_the_readme()
+    {
+        var job = Repository.Read(".github/workflows/ci.yml").Split("\n  readme:\n")[1].Split("\n\n")[0];
+        var commands = new Markdown(Repository.Read("README.md")).Fences.Where(fence => fence.Info == "").SelectMany(fence => fence.Lines);
+        Assert.Contains("dotnet test", commands);
+        Assert.All([.. commands, "windows-latest", "macos-latest"], text => Assert.Contains(text, job));
+    }
+
+    [Fact]
     public void Every_fence_is_closed()
     {
         var fences = Documents.Select(path => (path, new Markdown(Repository.Read(path)).Unclosed));

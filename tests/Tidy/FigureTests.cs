@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 
 namespace MiniMilvus.Tidy;
 
-/// <summary>The benchmark page cites its runs, and the README repeats only rows of that page.</summary>
+/// <summary>The benchmark page cites its runs, and the README repeats only figures of that page.</summary>
 public sealed class FigureTests
 {
     private static readonly string s_page = Repository.Read("docs/benchmarks.md"), s_readme = Repository.Read("README.md");
@@ -19,6 +20,15 @@ public sealed class FigureTests
     }
 
     [Fact]
-    public void Readme_repeats_rows_of_the_page() =>
-        Assert.All(s_readme.Split("<!--headline:readme-->\n")[1].Split("\n\n")[0].Split('\n'), row => Assert.Contains(row, s_page));
+    public void Readme_has_at_most_six_rows_and_their_figures_are_on_the_page()
+    {
+        var rows = s_readme.Split("<!--headline:readme-->\n")[1].Split("\n\n")[0].Split('\n')[2..];
+        Assert.InRange(rows.Length, 1, 6);
+        Assert.All(rows, row =>
+        {
+            var pairs = Regex.Matches(row, @"\((\S+) against (\S+) ").Select(pair => (A: pair.Groups[1], B: pair.Groups[2])).ToList();
+            Assert.NotEmpty(pairs);
+            Assert.All(pairs, p => Assert.Matches($@"\| ({p.A} [^|]+\|[^|]+: {p.B}|{p.B} [^|]+\|[^|]+: {p.A}) \|", s_page));
+        });
+    }
 }

@@ -74,16 +74,16 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         using var folder = new DataFolder();
         var sample = Directory.CreateDirectory(Path.Combine(folder.Path, "sample")).FullName;
         var readme = await File.ReadAllTextAsync(Path.Combine(Tools.Root, "README.md"));
-        await File.WriteAllTextAsync(Path.Combine(sample, "Program.cs"), readme.Split("```csharp\n")[1].Split("```")[0]);
-        await File.WriteAllTextAsync(
-            Path.Combine(sample, "Sample.csproj"),
-            Project(Path.Combine(folder.Path, "cache"), "MiniMilvus.Embedded", "MiniMilvus.VectorData"));
+        await File.WriteAllTextAsync(Path.Combine(sample, "hello.cs"), readme.Split("```csharp\n")[1].Split("```")[0]);
+        Directory.CreateSymbolicLink(Path.Combine(sample, "packages"), made.Path);
 
-        await PackageFolder.DotnetAsync(sample, "build", "-v", "quiet", "-warnaserror:MSB3277");
+        await PackageFolder.DotnetAsync(
+            sample, "build", "hello.cs", "-v", "quiet", "-p:MSBuildWarningsAsErrors=MSB3277", "--artifacts-path", "built",
+            $"-p:RestorePackagesPath={Path.Combine(folder.Path, "cache")}", $"-p:RestoreFallbackFolders={Cached()}");
 
-        Assert.Equal("Foxes hunt at dusk.", (await PackageFolder.DotnetAsync(sample, "bin/Debug/net10.0/Sample.dll")).Trim());
+        Assert.Equal("Foxes hunt at dusk.", (await PackageFolder.DotnetAsync(sample, "built/bin/debug/hello.dll")).Trim());
         var image = $"runtimes/{RuntimeInformation.RuntimeIdentifier}/lib/net10.0/MiniMilvus.Core.dll";
-        var assets = await File.ReadAllTextAsync(Path.Combine(sample, "bin/Debug/net10.0/Sample.deps.json"));
+        var assets = await File.ReadAllTextAsync(Path.Combine(sample, "built/bin/debug/hello.deps.json"));
         Assert.Equal(HasCompiler, assets.Contains(image, StringComparison.Ordinal));
     }
 
