@@ -239,6 +239,7 @@ public sealed class IndexTests
         await world.Coordinator.PutAsync(
             CatalogKeys.Collection(collection.Id), CatalogCodec.Encode(collection with { Indexes = [Hnsw], Partitions = [partition] }));
         await world.UntilAsync(s => s.FindSegment(collection.Id, segments[1])!.Indexes.Length == 1);
+        await world.UntilAsync(s => s.FindSegment(collection.Id, segments[0])!.IsDamaged);
 
         // Segments that come later are flushed and indexed as ever.
         var later = await world.CreateSegmentAsync(shard);

@@ -310,12 +310,18 @@ internal sealed partial class LogWalk
         if (_place == Place.Local)
         {
             await using var file = await mount.OpenAsync(place, DiskOpenMode.Read, Never);
-            if (file.Length == 0)
+            var bytes = new byte[Math.Min(file.Length, WrittenBytes)];
+            var offsets = Enumerable.Range(0, await file.ReadAtAsync(0, bytes, Never));
+
+            // Blocks this small consist mostly of headers, so even seeds aim at the middle of an entry.
+            bool IsInEntry(int at) => NumberOf([.. bytes.Skip(at - (EntryBytes / 2)).Take(EntryBytes)]) > 0;
+            var targets = offsets.Where(at => Seed % 2 == 1 || IsInEntry(at)).ToList();
+            if (targets.Count == 0)
             {
-                return; // of a segment that was cut short before its first byte; another time
+                return; // The segment is empty. The next step tries another.
             }
 
-            _disk.Damage(place, _random.NextInt64(Math.Min(file.Length, WrittenBytes)), (byte)(1 << _random.Next(8)));
+            _disk.Damage(place, targets[_random.Next(targets.Count)], (byte)(1 << _random.Next(8)));
         }
         else
         {

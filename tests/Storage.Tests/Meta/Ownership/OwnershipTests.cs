@@ -149,6 +149,7 @@ public sealed class OwnershipTests
 
         var reader = world.Journal(out var readerLink);
         var (_, resumeReader) = readerLink.Hold("get");
+        readerLink.Next("get", request => request.ApplyAsync()); // The object "start", which is read before the listing.
         var read = World.ReadAsync(reader);
         world.Write(owner, World.WritesUntilCleanup);
         resumeCandidate();
