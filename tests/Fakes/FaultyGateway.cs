@@ -79,8 +79,17 @@ public sealed class FaultyGateway : IDisposable
         using var store = new TcpClient(AddressFamily.InterNetwork) { NoDelay = true };
         await store.ConnectAsync(IPAddress.Loopback, _storePort);
         await SendAsync(store, string.Join("\r\n", request));
-        using var reader = new StreamReader(store.GetStream(), Encoding.Latin1);
-        var reply = await reader.ReadToEndAsync();
+        using var received = new MemoryStream();
+        try
+        {
+            await store.GetStream().CopyToAsync(received);
+        }
+        catch (IOException) when (received.Length > 0)
+        {
+            // MinIO rejects a conditional put without reading its body, and its close then resets the connection after the reply.
+        }
+
+        var reply = Encoding.Latin1.GetString(received.ToArray());
         return HidesRequestIds ? Regex.Replace(reply, "X-Amz-Request-Id: .*\n", "") : reply;
     }
 
