@@ -123,7 +123,8 @@ public sealed class TakeoverTests(SharedMinio minio, ITestOutputHelper output) :
             await old.Fault.CancelAsync();
             old.Machine.Server.Pause();
             _serving = null;
-            var lastWritten = (await ListAsync("meta/")).TakeLast(1).Concat(await UncompactedSegmentsAsync()).ToList();
+            var journal = (await ListAsync("meta/")).Where(key => key != "meta/start");
+            var lastWritten = journal.TakeLast(1).Concat(await UncompactedSegmentsAsync()).ToList();
 
             var owner = await StartAsync(round);
             await UntilEmptyAsync(
