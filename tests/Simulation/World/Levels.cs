@@ -22,8 +22,8 @@ internal sealed class Levels : IDisposable
         var group = (long)options.StreamingNode.GroupMessagesMax * options.Proxy.MessageBytesMax;
         _bounds = new Dictionary<string, long>(StringComparer.Ordinal)
         {
-            // the graphs over rows that were let in come on top; here they take more than the rows
-            ["minimilvus_querynode_growing_bytes"] = 3 * options.QueryNode.GrowingBytesMax,
+            // Graphs are built after their rows are admitted. A row has about 70 bytes here and its links 140, at up to twice the capacity.
+            ["minimilvus_querynode_growing_bytes"] = 5 * options.QueryNode.GrowingBytesMax,
             ["milvus_datanode_buffer_bytes"] = options.DataNode.BufferBytesMax + group,
             ["milvus_streamingnode_wal_tail_buffer_bytes"] = options.StreamingNode.TailBufferBytes,
 
