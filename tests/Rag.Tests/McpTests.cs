@@ -14,13 +14,13 @@ public sealed class McpTests : IDisposable
     [ConditionalFact<NodeSdk>]
     public Task Agents_share_a_store_over_stdio_and_HTTP_and_survive_its_owner() => RunScenarioAsync("shared", s_sample);
 
-    [LongFact("node")]
+    [ConditionalFact<LongWithSdk>]
     public Task Agents_on_two_collections_survive_repeated_failovers() => RunScenarioAsync("failovers", s_sample);
 
-    [LongFact("node")]
+    [ConditionalFact<LongWithSdk>]
     public Task Data_folders_that_start_together_on_one_port_stay_separate() => RunScenarioAsync("separate", s_sample);
 
-    [LongFact("node")]
+    [ConditionalFact<LongWithSdk>]
     public async Task The_installed_tool_finds_the_users_store_from_any_folder()
     {
         var tools = Path.Combine(_folder.Path, "tools");
@@ -42,5 +42,10 @@ public sealed class McpTests : IDisposable
         var (code, output) = await Tools.RunAsync(
             TimeSpan.FromMinutes(5), program, arguments, _folder.Path, ("MSBUILDDISABLENODEREUSE", "1"));
         Assert.True(code == 0, output);
+    }
+
+    private sealed class LongWithSdk : ITestCondition
+    {
+        public static string? SkipReason => new LongFactAttribute().Skip ?? NodeSdk.SkipReason;
     }
 }
