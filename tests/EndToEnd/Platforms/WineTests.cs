@@ -25,14 +25,14 @@ public sealed class WineTests(WinePrefix wine) : IClassFixture<WinePrefix>
                 await client.GetCollection(ledger.Collection).FlushAsync();
             }
 
-            await UntilAsync(server, () => MappedColumns(server).Length == segments);
+            await UntilAsync(server, () => MappedSegments(server) == segments);
             var inputs = MappedColumns(server);
             await ledger.DeleteAsync(client, [1, rows, 2 * rows]);
             using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
             using var reply = await http.PostAsJsonAsync(
                 $"http://{server.GrpcAddress}/v2/vectordb/collections/compact", new { collectionName = ledger.Collection });
             Assert.Contains("compactionID", await reply.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-            await UntilAsync(server, () => !inputs.Any(File.Exists) && MappedColumns(server).Length == 1);
+            await UntilAsync(server, () => !inputs.Any(File.Exists) && MappedSegments(server) == 1);
             await ledger.AssertByQueryAsync(client);
             Assert.True(await ledger.InsertAsync(client, segments * rows));
             await server.KillAsync();
@@ -79,6 +79,8 @@ public sealed class WineTests(WinePrefix wine) : IClassFixture<WinePrefix>
         .. File.ReadLines($"/proc/{server.Id}/maps").Where(line => line.EndsWith(".col", StringComparison.Ordinal))
             .Select(line => line[line.IndexOf('/', StringComparison.Ordinal)..]).Distinct(),
     ];
+
+    private static int MappedSegments(ServerProcess server) => MappedColumns(server).DistinctBy(Path.GetDirectoryName).Count();
 
     private static async Task UntilAsync(ServerProcess server, Func<bool> condition)
     {
