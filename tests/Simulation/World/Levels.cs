@@ -11,8 +11,9 @@ internal sealed class Levels : IDisposable
     private const string Backlog = "milvus_streamingnode_wal_backlog_bytes";
     private readonly Dictionary<string, long> _bounds;
 
-    /// <summary>Of each log, the bytes of what is never refused, such as flushes and drops, since it last let in rows or deletes.</summary>
+    /// <summary>Each log's bytes of exempt messages, such as flushes and drops, since its last write below the backlog limit.</summary>
     private readonly Dictionary<string, long> _neverRefused = [];
+    private readonly Dictionary<string, bool> _isOverloaded = [];
     private readonly Violations _violations;
     private readonly MeterListener _listener = new();
 
@@ -40,17 +41,34 @@ internal sealed class Levels : IDisposable
         };
         _listener.SetMeasurementEventCallback<long>((instrument, bytes, tags, process) =>
         {
-            if (process is SimProcess { IsDead: false })
+            if (process is not SimProcess { IsDead: false })
             {
-                Check(instrument.Name, bytes - (instrument.Name == Backlog ? _neverRefused.GetValueOrDefault((string)tags[0].Value!) : 0));
+                return;
             }
+
+            if (instrument.Name == Backlog && tags[0].Value is string log)
+            {
+                _isOverloaded[log] = bytes > options.StreamingNode.BacklogBytesMax;
+                bytes -= _neverRefused.GetValueOrDefault(log);
+            }
+
+            Check(instrument.Name, bytes);
         });
         _listener.Start();
         isNew = true;
     }
 
-    public void Stamped(string log, MessageBody body, long bytes) =>
-        _neverRefused[log] = body is InsertBody or DeleteBody ? 0 : _neverRefused.GetValueOrDefault(log) + bytes;
+    public void Stamped(string log, MessageBody body, long bytes)
+    {
+        if (body is not (InsertBody or DeleteBody))
+        {
+            _neverRefused[log] = _neverRefused.GetValueOrDefault(log) + bytes;
+        }
+        else if (!_isOverloaded.GetValueOrDefault(log)) // An overloaded log still accepts a few writes of other collections (Q17).
+        {
+            _neverRefused[log] = 0;
+        }
+    }
 
     public void Look() => _listener.RecordObservableInstruments();
 
