@@ -126,11 +126,13 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     private async ValueTask<(long Offset, BlockHeader Header)?> FindHeaderAsync(
         long from, Func<BlockHeader, bool> matches, CancellationToken ct)
     {
-        // This method allocates a buffer for each damaged region, so limit its size to the rest of the file.
-        var chunk = new byte[Math.Max(BlockHeader.Bytes, Math.Min(Math.Max(readBytes, 1024 * 1024), file.Length - from))];
+        byte[] chunk = [];
         // Chunks overlap, so that a header that spans a chunk boundary is found.
         for (var at = from; ; at += chunk.Length - BlockHeader.Bytes + 1)
         {
+            // Each damaged region allocates a buffer, so limit it to the rest of the file, which a fenced writer may still extend.
+            var chunkBytes = Math.Clamp(file.Length - at, BlockHeader.Bytes, Math.Max(readBytes, 1024 * 1024));
+            chunk = chunk.Length < chunkBytes ? new byte[chunkBytes] : chunk;
             var read = await file.ReadAtAsync(at, chunk, ct);
             for (var i = 0; i <= read - BlockHeader.Bytes; i++)
             {
