@@ -16,7 +16,7 @@ public sealed class ExplorationTests(ITestOutputHelper output)
     /// <summary>A plot that grows beyond this is to be made smaller, not cut.</summary>
     private const int RunsMax = 3_000_000;
 
-    public static TheoryData<string, int> OnADisk => Plots((Plot.Takeover, 0, false));
+    public static TheoryData<string, int> OnADisk => Plots((Plot.Takeover, 0, false), (Plot.TakeoverDuringRoll, 0, true));
 
     public static TheoryData<string, int> OnObjects =>
         Plots((Plot.Takeover, 0, false), (Plot.TakeoverDuringRoll, 0, false), (Plot.Race, 0, true), (Plot.TakeoverDuringRoll, 1, true));
@@ -35,12 +35,6 @@ public sealed class ExplorationTests(ITestOutputHelper output)
     [MemberData(nameof(OnObjects))]
     public void Every_interleaving_under_a_lock_keeps_acked_entries_and_excludes_older_writers(string plot, int faults) =>
         Explore(Place.LockedObjects, plot, faults);
-
-    [LongFact]
-    [Trait("Slices", "All")]
-    public void Every_interleaving_of_a_roll_on_a_disk_keeps_acked_entries_and_excludes_older_writers() => WorldProcess.Run(
-        output, "explore", $"{Place.Local}", $"{Plot.TakeoverDuringRoll}", "0", $"{RunsMax}", $"{Tools.Slice.Number}",
-        $"{Tools.Slice.Count}");
 
     private static TheoryData<string, int> Plots(params (Plot Plot, int Faults, bool IsLarge)[] plots)
     {

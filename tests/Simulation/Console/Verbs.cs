@@ -64,9 +64,8 @@ internal sealed class Verbs
             case ["mutant"]:
                 Mutant();
                 break;
-            case ["explore", var place, var plot, var faults, var runs, .. var slice] when slice.Length is 0 or 2:
-                var share = slice is [var number, var slices] ? (Number(number), Number(slices)) : (1, 1);
-                Explore(new(Enum.Parse<Place>(place), Enum.Parse<Plot>(plot), Number(faults)) { Slice = share }, Number(runs));
+            case ["explore", var place, var plot, var faults, var runs]:
+                Explore(Enum.Parse<Place>(place), Enum.Parse<Plot>(plot), Number(faults), Number(runs));
                 break;
             case ["golden", var file, var worlds]:
                 CheckGolden(file, Number(worlds));
@@ -249,9 +248,10 @@ internal sealed class Verbs
     }
 
     /// <summary>Every order of the small log's steps; what is to happen in it has to have happened.</summary>
-    private void Explore(Explorer explorer, int runs)
+    private void Explore(Place place, Plot plot, int faults, int runs)
     {
         var watch = Stopwatch.StartNew();
+        var explorer = new Explorer(place, plot, faults);
         _failed |= !explorer.Explore(runs);
         Out.WriteLine(explorer);
         Out.WriteLine($"{watch.Elapsed.TotalSeconds:0.0} s; never happened: {ListOrNone(explorer.Missing)}");

@@ -11,18 +11,12 @@ namespace MiniMilvus.Simulation.Exploration;
 internal sealed class Explorer(Place place, Plot plot, int faultsMax)
 {
     private const int QuietLooksMax = 20;
-
-    /// <summary>By this step, a plot on a disk has enough states to divide evenly, and nearly all of its work is still ahead.</summary>
-    private const int SplitDepth = 45;
-    private readonly HashSet<(ulong State, int Faults, int Depth)> _seen = [];
+    private readonly HashSet<(ulong State, int Faults)> _seen = [];
     private readonly HashSet<ulong> _crashed = [];
     private readonly Stack<int[]> _paths = new([[]]);
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
 
     public IReadOnlyDictionary<string, long> Counts => _counts;
-
-    /// <summary>Each state at <see cref="SplitDepth"/> belongs to one slice, so the slices together explore everything.</summary>
-    public (int Number, int Count) Slice { get; init; } = (1, 1);
 
     public List<string> Wrong { get; } = [];
 
@@ -112,13 +106,6 @@ internal sealed class Explorer(Place place, Plot plot, int faultsMax)
             }
 
             quiet = 0;
-            // A slice skips nothing until all that is required has happened.
-            if (taken.Count == SplitDepth && path.Length <= SplitDepth && (int)(world.State >> 33) % Slice.Count != Slice.Number - 1
-                && Missing.Count == 0)
-            {
-                return;
-            }
-
             if (taken.Count >= path.Length && !Enter(world, faults, choices, taken))
             {
                 Count(["a state that was seen before"]);
@@ -148,7 +135,7 @@ internal sealed class Explorer(Place place, Plot plot, int faultsMax)
 
     private bool Enter(SmallLog world, int faults, List<Choice> choices, List<int> taken)
     {
-        if (!_seen.Add((world.State, faults, Slice.Count > 1 ? Math.Min(taken.Count, SplitDepth + 1) : 0)))
+        if (!_seen.Add((world.State, faults)))
         {
             return false;
         }
