@@ -184,6 +184,22 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
         await AssertRejectedAsync(ErrorReason.NotRetained, Key(2));
     }
 
+    /// <summary>An owner is killed before its file is durable. The next one reads that file and truncates, and the power fails.</summary>
+    [Fact]
+    public async Task Key_survives_the_loss_of_a_file_whose_save_was_interrupted()
+    {
+        var first = await AppendAsync(Key(1));
+        var name = $"{s_prefix}{first.Tick.Value:D20}";
+        var file = new ReceiptFile(first.Tick, default, default, [new(Key(1).Receipt, first.Tick)]);
+        await _objects.PutAsync(name, new ReadOnlySequence<byte>(file.Encode()), PutCondition.Always, default);
+        await FailOverAsync();
+        await TruncateAsync();
+
+        await _objects.DeleteAsync(name, default);
+        await FailOverAsync();
+        await AssertRepeatAsync(first, Key(1));
+    }
+
     [Fact]
     public async Task Lookup_writes_nothing()
     {

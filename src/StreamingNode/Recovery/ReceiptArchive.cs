@@ -87,7 +87,9 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
             LostUntil = saved > until ? saved : file.LostUntil,
             Receipts = LogEnd == Timestamp.Zero ? file.Receipts : file.Receipts.RemoveAll(r => r.Tick > LogEnd),
         });
-        _savedUntil = until;
+
+        // A file without its record may not be durable: its writer may have been killed before it flushed the folder.
+        _savedUntil = saved < until ? saved : until;
     }
 
     private async Task<ReceiptFile> ReadAsync(string key, Timestamp until, CancellationToken ct)
