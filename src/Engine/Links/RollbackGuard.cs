@@ -13,6 +13,9 @@ namespace MiniMilvus.Engine.Links;
 //   the next put    40          43      accepted, but recovery would never get past the gap
 //
 // Each such put is therefore sent together with a lookup of the last one that was stored, and counts only if that object is still there.
+//
+// The restore can also fall between the lookup of 42 and the put of 43, so finding 43 later does not prove that 42 exists. The put of 44
+// therefore looks up both. Only then does 43 replace 42 as the anchor: the newest object that is known to precede any gap.
 
 /// <summary>Stops a process whose bucket has returned to an earlier state (D2).</summary>
 internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Action<Exception>? stop)
@@ -24,6 +27,10 @@ internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Acti
 
     /// <summary>The puts that may have been applied but do not count yet, each with the last object when it was first sent.</summary>
     private readonly Dictionary<string, string?> _unconfirmed = [];
+
+    /// <summary>The objects that were stored after the anchor, oldest first.</summary>
+    private readonly List<string> _afterAnchor = [];
+    private volatile string? _anchor;
     private volatile string? _last;
     private volatile MiniMilvusException? _rollback;
     private volatile bool _hasFailed;
@@ -53,7 +60,13 @@ internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Acti
 
     public async ValueTask DeleteAsync(string key, CancellationToken ct)
     {
-        await (IsTrusted ? Task.CompletedTask : CheckAsync(_last, Task.CompletedTask, ct));
+        await (IsTrusted && key != _anchor ? Task.CompletedTask : CheckAsync(_last, Task.CompletedTask, ct));
+        lock (_lock)
+        {
+            _afterAnchor.Remove(key);
+            _anchor = key == _anchor ? null : _anchor;
+        }
+
         await bucket.DeleteAsync(key, ct);
     }
 
@@ -79,7 +92,8 @@ internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Acti
             lock (_lock)
             {
                 _unconfirmed.Remove(key);
-                _last = key;
+                _afterAnchor.Remove(key); // A put may be repeated.
+                _afterAnchor.Add(_last = key);
             }
         }
 
@@ -88,7 +102,8 @@ internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Acti
 
     private async Task CheckAsync(string? last, Task put, CancellationToken ct)
     {
-        if (_rollback is null && (last is null || await bucket.HeadAsync(last, ct) is not null || await WasCollectedAsync(last, ct)))
+        var lost = _rollback is null && last is not null ? await FindLostAsync(last, ct) : null;
+        if (_rollback is null && lost is null)
         {
             Volatile.Write(ref _checkedAt, time.GetTimestamp());
             _hasFailed = _rollback is not null;
@@ -96,7 +111,7 @@ internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Acti
         }
 
         _hasFailed = true;
-        _rollback ??= MiniMilvusException.Corrupted($"the bucket has returned to an earlier state: '{last}' was stored and is gone. "
+        _rollback ??= MiniMilvusException.Corrupted($"the bucket has returned to an earlier state: '{lost}' was stored and is gone. "
             + "Put its current state back, or start the server again to continue from the earlier one");
         try
         {
@@ -112,18 +127,53 @@ internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Acti
         throw MiniMilvusException.Unavailable(_rollback.Message, _rollback);
     }
 
-    /// <summary>Garbage collection, here or in a successor, never deletes the end of a sequence.</summary>
-    private async Task<bool> WasCollectedAsync(string last, CancellationToken ct)
+    /// <summary>Looks up the last object and the anchor, and advances the anchor if neither is lost.</summary>
+    private async Task<string?> FindLostAsync(string last, CancellationToken ct)
     {
-        await foreach (var later in bucket.ListAsync(SequenceOf(last)!, last, ct))
+        var anchor = _anchor ?? last;
+        var found = await Task.WhenAll(new[] { last, anchor }.Distinct().Select(key => bucket.HeadAsync(key, ct).AsTask()));
+        if (found[0] is null && !await WasCollectedAsync(last, ct))
         {
-            if (SequenceOf(later.Key) is null ? LogObjectKeys.ParseSealed(later.Key) is not null : !Unconfirmed().ContainsKey(later.Key))
+            return last;
+        }
+
+        // An anchor that was replaced meanwhile may have been deleted by this process, so its absence proves nothing.
+        if (found is [_, null] && (!await WasCollectedAsync(anchor, ct) || anchor != _anchor))
+        {
+            return anchor == _anchor ? anchor : await FindLostAsync(last, ct);
+        }
+
+        lock (_lock)
+        {
+            var passed = _afterAnchor.IndexOf(last) + 1;
+            _afterAnchor.RemoveRange(0, passed);
+            _anchor = passed > 0 && found[0] is not null ? last : _anchor;
+            return null;
+        }
+    }
+
+    /// <summary>Garbage collection, here or in a successor, never deletes the end of a sequence.</summary>
+    private async Task<bool> WasCollectedAsync(string missing, CancellationToken ct)
+    {
+        await foreach (var later in bucket.ListAsync(SequenceOf(missing)!, missing, ct))
+        {
+            if (SequenceOf(later.Key) is null ? LogObjectKeys.ParseSealed(later.Key) is not null : !MayFollowGap(later.Key, missing))
             {
                 return true;
             }
         }
 
         return false;
+    }
+
+    /// <summary>This process never deletes its anchor. Another one may collect its log segment, but only if a later one exists.</summary>
+    private bool MayFollowGap(string key, string missing)
+    {
+        lock (_lock)
+        {
+            return _unconfirmed.ContainsKey(key) || (missing == _anchor && _afterAnchor.Contains(key)
+                && LogObjectKeys.ParseBlock(key)?.Segment == LogObjectKeys.ParseBlock(missing)?.Segment);
+        }
     }
 
     private Dictionary<string, string?> Unconfirmed()

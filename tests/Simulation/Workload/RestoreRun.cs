@@ -1,5 +1,7 @@
+using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
+using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Simulation.Workload;
 
@@ -72,15 +74,30 @@ internal sealed class RestoreRun(SimWorld world, Random random)
     {
         var earlier = _moments[^random.Next(1, 6)];
         var live = earlier.Live.ToHashSet();
+        var sentBefore = new RecordedPuts();
+        world.Faults = sentBefore;
         await InsertAsync(_live);
+        world.Faults = NoFaults.Instance;
         (world.IsDamaged, world.WhileDown) = (true, _ => new TaskCompletionSource().Task);
         await earlier.Stored.RestoreAsync(world, await StoreCopy.TakeAsync(world));
+        var deletedLate = FindLateDeletesAsync(earlier.Stored);
         for (var i = 0; i < 3; i++)
         {
             await Task.WhenAny(InsertAsync(live), world.Front.Process.Died);
         }
 
+        // No server can recall the requests in flight, so the operator must undo them.
+        var (deleted, stored) = (await deletedLate, await StoreCopy.TakeAsync(world));
+        var putLate = stored.Metadata.Concat(stored.Logs).IntersectBy(sentBefore.Keys.Except(earlier.Stored.Keys), file => file.Key);
+        await deleted.RestoreAsync(world, replaced: new(putLate));
         _rolledBack = new($"rolled back to {earlier.Name}", await StoreCopy.TakeAsync(world), live, earlier.Deleted) { MustServe = true };
+    }
+
+    /// <summary>The restored objects that the server deletes before it can notice the rollback.</summary>
+    private async Task<StoreCopy> FindLateDeletesAsync(StoreCopy restored)
+    {
+        await world.DelayAsync(TimeSpan.FromMilliseconds(100));
+        return new(restored.ExceptBy((await StoreCopy.TakeAsync(world)).Keys, file => file.Key));
     }
 
     private async Task InsertAsync(HashSet<long> acknowledged)
@@ -94,6 +111,17 @@ internal sealed class RestoreRun(SimWorld world, Random random)
         var keys = _live.OrderBy(_ => random.Next()).Take(5).ToList();
         _live.ExceptWith(keys);
         _deleted.UnionWith((await _client.WriteAsync(_model, "delete", [.. keys.Select(key => (key, (long?)null))])).IsOk ? keys : []);
+    }
+
+    private sealed class RecordedPuts : IFaultPlan
+    {
+        public List<string> Keys { get; } = [];
+
+        public string? At(DiskStep step, string station)
+        {
+            Keys.AddRange(step.Kind == DiskStepKind.Write ? [step.Path] : []);
+            return null;
+        }
     }
 }
 

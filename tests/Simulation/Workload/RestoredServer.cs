@@ -4,6 +4,7 @@ using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
+using MiniMilvus.Storage.Progress;
 using MiniMilvus.Woodpecker.Inspection;
 
 namespace MiniMilvus.Simulation.Workload;
@@ -43,7 +44,12 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
         await world.DelayAsync(TimeSpan.FromMinutes(2)); // The clock passes all timestamps of the copies.
         var works = await LiveAsync() && await LiveAsync();
         Happened.Shared.Add(works ? Served : Rejected);
-        Require(works || !moment.MustServe, "the server does not work");
+        if (!works && moment.MustServe)
+        {
+            await AcceptLateMarkAsync();
+            Require(await LiveAsync() && await LiveAsync(), "the server does not work");
+        }
+
         if (!works && world.Options.Deployment == Deployment.Folder)
         {
             await RepairAsync();
@@ -84,6 +90,21 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
         var revived = found.Intersect(_accepted < Consent.Undelete ? moment.Deleted : []).ToList();
         Require(lost.Count + revived.Count == 0, $"lost [{string.Join(' ', lost)}], revived [{string.Join(' ', revived)}]");
         return isWritten;
+    }
+
+    /// <summary>A progress mark that was in flight during a rollback needs <c>repair metadata</c>, which must lose nothing.</summary>
+    private async Task AcceptLateMarkAsync()
+    {
+        var (objects, time) = (world.Objects, world.Director.Time);
+        var journal = new BucketJournal(objects, BucketJournal.ServerPrefix, time);
+        var source = new RepairSource(await journal.RangeAsync("", default), objects, Folder: null,
+            known => new LogInspector(objects, _ => new(known), world.Options.Woodpecker, time, Maintenance.MetadataView.ConsumedOf));
+        var marks = await ProgressMark.ListAsync(objects, [], default);
+        Require(ProgressMark.FindUnreached(marks, ProgressMark.In(source.Metadata)) is not null, "the server fails without a late mark");
+        var steps = await new MetadataRepair(source).PlanAsync(default);
+        steps.ForEach(step => Require(step.Needs <= Consent.Change, $"the repair is not lossless: {step.Text}"));
+        await using var meta = await BucketMetaStore.OpenAsync(journal, new("repair", Nonce: "0"), time, default);
+        await RepairStep.ApplyAsync(steps, meta, objects, default);
     }
 
     /// <summary>Runs <c>repair metadata</c>, <c>log</c> and <c>segments</c>, and accepts what they ask for.</summary>
