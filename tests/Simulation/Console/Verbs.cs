@@ -261,14 +261,14 @@ internal sealed class Verbs
 
     /// <summary>
     /// So many lives of a log, by seed. Every fault has to strike every kind of call where it applies, every event has to have happened:
-    /// where one has not, up to as many more are lived.
+    /// where one has not, up to five times as many seeds are run.
     /// </summary>
     private void Walk(Place place, int first, int count)
     {
         var watch = Stopwatch.StartNew();
         var (faults, events) = (new WalkFaults(), Happened.Shared.Counts);
         var seed = first;
-        for (; (seed < first + count || (seed < first + (2 * count) && Missing().Count > 0)) && !_failed; seed++)
+        for (; (seed < first + count || (seed < first + (5 * count) && Missing().Count > 0)) && !_failed; seed++)
         {
             var walk = new LogWalk(place, seed, faults, events);
             walk.Run();
