@@ -67,6 +67,8 @@ public sealed class GatewayPhaseTests
         await first.KillAsync();
         await EndPhaseAsync("write before a crash", "PUT logs");
 
+        // The first server may have cached the segment, and the second would then not fetch it.
+        Directory.Delete(Path.Combine(folder.Data, "cache"), recursive: true);
         await using var second = await StartAsync();
         using var client = second.Connect();
         await RetryAsync(() => ledger.AssertByQueryAsync(client));
