@@ -72,9 +72,13 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
 
     private async Task<bool> UseAsync(SimCluster cluster)
     {
-        var keys = Enumerable.Range(0, 12).Select(_ => _next++).ToList();
-        var isWritten = (await _client.WriteAsync(_model, "insert", [.. keys.Select(key => (key, (long?)key))])).IsOk;
-        _written.UnionWith(isWritten ? keys : []);
+        var isWritten = await TryInsertAsync();
+        if (!isWritten)
+        {
+            await world.DelayAsync(TimeSpan.FromSeconds(3)); // A long replay causes backpressure until its rows are flushed.
+            isWritten = !_down.Task.IsCompleted && await TryInsertAsync();
+        }
+
         await (isWritten ? _client.FlushAsync(_model) : Task.CompletedTask);
         await world.DelayAsync(TimeSpan.FromSeconds(3));
         var query = Wire.Query(Collection, "id >= 0", ConsistencyLevel.Strong, 0, count: false);
@@ -89,6 +93,14 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
         var lost = _written.Concat(_accepted < Consent.DataLoss ? moment.Live : []).Except(found).ToList();
         var revived = found.Intersect(_accepted < Consent.Undelete ? moment.Deleted : []).ToList();
         Require(lost.Count + revived.Count == 0, $"lost [{string.Join(' ', lost)}], revived [{string.Join(' ', revived)}]");
+        return isWritten;
+    }
+
+    private async Task<bool> TryInsertAsync()
+    {
+        var keys = Enumerable.Range(0, 12).Select(_ => _next++).ToList();
+        var isWritten = (await _client.WriteAsync(_model, "insert", [.. keys.Select(key => (key, (long?)key))])).IsOk;
+        _written.UnionWith(isWritten ? keys : []);
         return isWritten;
     }
 
