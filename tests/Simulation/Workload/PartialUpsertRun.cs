@@ -91,7 +91,10 @@ internal sealed class PartialUpsertRun(SimWorld world, Random random)
             request.FieldOps.Add(new FieldPartialUpdateOp { FieldName = "tokens", Op = FieldPartialUpdateOp.Types.OpType.ArrayAppend });
             var reply = await SendAsync(client, (s, c) => s.Upsert(request.Sent(), c));
             _appends.Add(new Append(token, keys, reply.IsOk, reply.Status?.Retriable == true, reply.Message?.Timestamp ?? 0));
-            if (reply.Why.Contains("changed concurrently", StringComparison.Ordinal))
+
+            // A conflict is not retried once another shard has failed, so it counts only if it is the cause on every shard.
+            var causes = reply.Why.Split(" failed: ") is [_, _, ..] parts ? parts[1..] : [reply.Why];
+            if (causes.All(cause => cause.Contains("changed concurrently", StringComparison.Ordinal)))
             {
                 world.Violations.Add("S13 contended writes make progress", reply.Why);
             }
