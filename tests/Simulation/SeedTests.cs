@@ -18,7 +18,7 @@ public sealed class SeedTests(ITestOutputHelper output)
     [Fact]
     [Trait("Speed", "Slow")]
     public void Worlds_of_fixed_seeds_keep_every_invariant_under_faults() => WorldProcess.Run(
-        output, WorldProcess.Setting("MINIMILVUS_SIM_SEED") is { } only ? ["seeds", $"{only}"] : "seeds 1 2 3 4 5 6 9 13".Split(' '));
+        output, WorldProcess.Setting("MINIMILVUS_SIM_SEED") is { } only ? ["seeds", $"{only}"] : "seeds 1 2 3 4 5 6 9 10 13".Split(' '));
 
     [LongFact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
@@ -44,7 +44,7 @@ public sealed class SeedTests(ITestOutputHelper output)
     /// <summary>Across coordinators (T6, T7, T8).</summary>
     [Fact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
-    public void Coordinator_failovers_keep_every_invariant() => Run("coordinators", 1);
+    public void Coordinator_failovers_keep_every_invariant() => Run("coordinators", 2);
 
     /// <summary>S16.</summary>
     [Fact]

@@ -22,7 +22,7 @@ public sealed class BudgetTests(Costs costs, ITestOutputHelper output) : IClassF
     [InlineData("bytes allocated per replayed row, bucket", 3_400)]
     [InlineData("bytes read per replayed row, bucket", 2_000)]
     [InlineData("bucket PUTs per insert", 1)]
-    [InlineData("bucket requests per insert", 3)] // The PUT, and a concurrent check that the bucket has not gone back in time (D2).
+    [InlineData("bucket requests per insert", 3)] // The PUT, and two concurrent checks that the bucket has not gone back in time (D2).
     [InlineData("bucket requests per upsert", 3)]
     [InlineData("bucket requests per delete", 3)]
     [InlineData("bucket requests per strong search", 0)]

@@ -22,7 +22,7 @@ internal static class Scenarios
         ["owners"] = new(
             seed => Disturb(seed, Roles.StreamingNode, new() { Deployment = seed % 3 == 0 ? Deployment.Quorum : Deployment.Cluster }),
             From(1, "a streaming node took a channel over")),
-        ["coordinators"] = new(Failovers, From(1, Happened.DeposedLeaderAsked, Happened.DeposedLeaderWrote)),
+        ["coordinators"] = new(Failovers, From(2, Happened.DeposedLeaderAsked, Happened.DeposedLeaderWrote)),
         ["bucket"] = new(OnBucket, From(2, Happened.ColdRead, Happened.SegmentPromoted, Happened.SegmentEvicted)),
         ["tenants"] = new(Tenants, From(1, Happened.ShardClosed, Happened.Compacted)),
         ["imports"] = new(ImportRun.Run, From(6, Happened.ImportBegunAnew, Happened.ImportFailed)),
