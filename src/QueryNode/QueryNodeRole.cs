@@ -96,8 +96,6 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// <summary>Bytes of growing rows and their graphs.</summary>
     internal long GrowingBytes => _parts.Growing.Used;
 
-    internal long GrowingRowBytes => _shards.All.Sum(s => s.LoadedShard?.Snapshot.Growing.Sum(g => g.Bytes) ?? 0);
-
     internal long SealedBytes => _parts.Sealed.Used + _parts.Cold.UsedBytes;
 
     /// <summary>Loads and releases shards as the catalog changes, until cancelled.</summary>

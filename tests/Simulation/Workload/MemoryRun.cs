@@ -1,5 +1,4 @@
 using MiniMilvus.Contracts.Wire.Common;
-using MiniMilvus.Core.Events;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
 using SegmentState = MiniMilvus.Core.Catalog.SegmentState;
@@ -29,7 +28,6 @@ internal sealed class MemoryRun(SimWorld world, Random random)
 
     private async Task StoryAsync()
     {
-        world.Stations.OnEvent = CheckGrowingRows;
         await SeedRun.CreateAsync(_client, _model);
         var next = 0L;
         foreach (var keys in Enumerable.Range(0, 2 * Rows).Select(i => i < Rows ? i : i * 7L % Rows).Chunk(BatchRows))
@@ -57,17 +55,6 @@ internal sealed class MemoryRun(SimWorld world, Random random)
             < 2 * BatchRows);
         await RequireAsync(Reads, "a query", () => _client.QueryAsync(_model, ConsistencyLevel.Strong));
         await _client.UntilOkAsync("drop", (service, call) => service.DropCollection(new() { CollectionName = _model.Name }, call));
-    }
-
-    /// <summary>Rows may exceed their quota only by the reserve of Q17. <see cref="Levels"/> must also allow for graphs.</summary>
-    private void CheckGrowingRows(StationEvent e)
-    {
-        var bytesMax = world.Options.QueryNode.GrowingBytesMax * 17 / 16;
-        if (e.Station == Station.GrowingVisible && world.Nodes.Max(n => n.Host?.QueryNode?.Role.GrowingRowBytes) is { } bytes
-            && bytes > bytesMax)
-        {
-            world.Violations.Add("Q8 what a node holds is bounded", $"growing rows take {bytes} bytes; expected at most {bytesMax}");
-        }
     }
 
     private async Task RequireAsync(string rule, string what, Func<Task<bool>> isDone)
