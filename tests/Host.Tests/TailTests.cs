@@ -21,7 +21,8 @@ public sealed class TailTests(RestServer server) : IClassFixture<RestServer>, ID
     public async Task Tail_resumes_after_a_lost_connection_and_ends_when_the_collection_is_dropped()
     {
         await CreateAsync("resumed");
-        var (pipe, time, connection) = (new Pipe(), new ManualTime(), new BreakableStreams());
+        var (pipe, time) = (new Pipe(), new ManualTime());
+        using var connection = new BreakableStreams();
         using var errors = new StringWriter();
         using var lines = new StreamReader(pipe.Reader.AsStream());
         var tail = new TailVerb(server.Invoker.Intercept(connection), "test", pipe.Writer.AsStream(), errors, time)
@@ -32,7 +33,7 @@ public sealed class TailTests(RestServer server) : IClassFixture<RestServer>, ID
 
         connection.Break();
         await InsertAsync("resumed", 2);
-        await time.DueWithinAsync(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(2));
+        await await Task.WhenAny(tail, time.DueWithinAsync(TimeSpan.FromSeconds(1)));
         time.Advance(TimeSpan.FromSeconds(1));
 
         Assert.Equal("insert 2", await NextChangeAsync(lines));
@@ -100,19 +101,21 @@ public sealed class TailTests(RestServer server) : IClassFixture<RestServer>, ID
         }
     }
 
-    private sealed class BreakableStreams : Interceptor
+    /// <summary>Cancels the open call. Disposing it would make a later read throw an error that no lost connection causes.</summary>
+    private sealed class BreakableStreams : Interceptor, IDisposable
     {
-        private IDisposable? _call;
+        private readonly CancellationTokenSource _broken = new();
 
-        public void Break() => _call!.Dispose();
+        public void Break() => _broken.Cancel();
+
+        public void Dispose() => _broken.Dispose();
 
         public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
             TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
             AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation)
         {
-            var call = continuation(request, context);
-            _call = call;
-            return call;
+            var options = _broken.IsCancellationRequested ? context.Options : context.Options.WithCancellationToken(_broken.Token);
+            return continuation(request, new(context.Method, context.Host, options));
         }
     }
 }
