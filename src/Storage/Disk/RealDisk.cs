@@ -34,7 +34,7 @@ public sealed class RealDisk : IDisk
         _queue = new DiskQueue(parallel);
         _space = new DiskSpaceProbe(AskForSpace, TimeSpan.FromSeconds(1));
         _writing = new OpenFiles(writingMax);
-        Directory.CreateDirectory(_root);
+        DurableFolders.CreateRoot(_root);
         IsRemote = isRemote ?? MayChangeElsewhere(DriveTypeOf(_root));
     }
 
@@ -103,7 +103,7 @@ public sealed class RealDisk : IDisk
     {
         ct.ThrowIfCancellationRequested();
         var full = Resolve(folder);
-        return Directory.Exists(full) ? default : _queue.RunAsync(static path => CreateFolder(path), full);
+        return Guard(() => DurableFolders.HasEntries(full)) ? default : _queue.RunAsync(CreateFolder, full);
     }
 
     public ValueTask RenameAsync(string from, string to, CancellationToken ct)
@@ -202,28 +202,9 @@ public sealed class RealDisk : IDisk
 
     private string Resolve(string path) => Path.Combine(_root, DiskPaths.Check(path));
 
-    private static bool CreateFolder(string full) => Guard(() =>
+    private bool CreateFolder(string full) => Guard(() =>
     {
-        var missing = new Stack<string>();
-        for (var at = full; !Directory.Exists(at); at = Path.GetDirectoryName(at)!)
-        {
-            missing.Push(at);
-        }
-
-        foreach (var folder in missing)
-        {
-            Directory.CreateDirectory(folder);
-            try
-            {
-                NativeMethods.FlushFolder(Path.GetDirectoryName(folder)!);
-            }
-            catch (IOException)
-            {
-                Directory.Delete(folder); // else the next attempt finds it, and trusts that it lasts
-                throw;
-            }
-        }
-
+        DurableFolders.CreateBelow(_root, full);
         return true;
     });
 

@@ -36,6 +36,26 @@ public sealed class SystemCallTests
         Assert.Equal([], markers.Select(calls.Complaint).OfType<string>());
     }
 
+    [ConditionalFact<Strace>]
+    public async Task Name_of_a_new_data_folder_is_flushed()
+    {
+        using var folder = new DataFolder();
+
+        Assert.Contains($"<{folder.Path}>", await TraceFlushesAsync(folder), StringComparison.Ordinal);
+    }
+
+    [ConditionalFact<Strace>]
+    public async Task Names_of_folders_that_a_killed_process_created_are_flushed()
+    {
+        using var folder = new DataFolder();
+        var logs = Directory.CreateDirectory(Path.Combine(folder.Data, "logs"));
+        logs.CreateSubdirectory("by-dev-rootcoord-dml_0");
+        logs.CreateSubdirectory("by-dev-rootcoord-dml_1");
+
+        Assert.Contains($"<{logs.FullName}>", await TraceFlushesAsync(folder), StringComparison.Ordinal);
+        Assert.Equal(2, logs.GetDirectories().Length); // A third log would have flushed all names.
+    }
+
     [Fact]
     public void The_trace_reader_tells_an_early_ack_from_a_late_one()
     {
@@ -51,6 +71,18 @@ public sealed class SystemCallTests
             "never synced", Read([.. write, "8 fdatasync(9</d/0.wal>) = -1 EIO (Input/output error)", .. send]), StringComparison.Ordinal);
         Assert.Contains("never written", Read([.. sync, .. send]), StringComparison.Ordinal);
         Assert.Contains("never sent", Read([.. write, .. sync]), StringComparison.Ordinal);
+    }
+
+    private static async Task<string> TraceFlushesAsync(DataFolder folder)
+    {
+        var trace = Path.Combine(folder.Path, "trace");
+        await using var server = await ServerProcess.StartAsync(
+            ["strace", "-f", "-y", "-e", "trace=fsync", "-o", trace, .. ServerProcess.Command(folder.Data)]);
+        using var client = server.Connect();
+        await client.CreateCollectionAsync(
+            "traced", [FieldSchema.CreateVarchar("key", maxLength: 64, isPrimaryKey: true), FieldSchema.CreateFloatVector("vector", 2)]);
+        await server.KillAsync();
+        return await File.ReadAllTextAsync(trace);
     }
 
     private static string? Read(string[] lines) => new SystemCallTrace(lines).Complaint("A1");

@@ -12,7 +12,7 @@ internal static class ProcessLocks
     /// <summary>Joins the lock of the other kind of holder, or else calls <paramref name="open"/>.</summary>
     public static Claim Acquire(string folder, bool isStore, Func<FileStream> open)
     {
-        var path = ResolveLinks(Directory.CreateDirectory(folder));
+        var path = ResolveLinks(DurableFolders.CreateRoot(folder));
         var comparison = OperatingSystem.IsLinux() ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase;
         lock (s_lock)
         {
