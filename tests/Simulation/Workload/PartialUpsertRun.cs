@@ -63,7 +63,8 @@ internal sealed class PartialUpsertRun(SimWorld world, Random random)
             }
         }
 
-        if (_appends.Count(a => a.IsAcknowledged) < _appends.Count / 2 || _readsAfterResets.Count == 0)
+        // Each crash ends a call of every client, and a cluster can crash often enough to end half of all calls.
+        if (_appends.Count(a => a.IsAcknowledged) < _appends.Count / 3 || _readsAfterResets.Count == 0)
         {
             world.Violations.Add("S13 contended writes make progress",
                 $"{_appends.Count(a => a.IsAcknowledged)} of {_appends.Count} appends and {_readsAfterResets.Count} resets succeeded");
