@@ -10,7 +10,7 @@
 #   --analyzers    build with the analyzers and the formatting rules, as CI does
 #   --native       publish the native server and run the end-to-end tests against it
 #   --composite    the same with the composite server, which the image ships
-#   --arm          also run the index tests on an emulated Arm processor, in a quarter of an hour; =ci: only the kernels
+#   --arm          also run the index tests on an emulated Arm processor, in half an hour; =ci: only the kernels
 #   --mutations    break the code and require the named tests to fail (tests/Mutations); =ci: only those marked for CI
 #   --containers   only build the image and run both Compose profiles, with Docker or else with Podman (tests/Containers)
 set -uo pipefail
