@@ -55,19 +55,38 @@ internal sealed class RandomFaults : Scenario
             await World.DelayAsync(1);
         }
 
-        // S15 assumes a reachable leader. One outside the core usually resigns, but only for peers that it knows (decision 31).
-        var keptLeader = HasProgress() ? null : World.NodesOf(Roles.Coordinator).Except(core).FirstOrDefault(n => n.Host is not null);
-        if (keptLeader is not null)
+        // Progress can be temporary while work still moves, so the leader is judged again afterwards.
+        var keptLeader = RepairLeader();
+        var recovered = await RecoverAsync();
+        if (!keptLeader && RepairLeader())
         {
-            Repair([.. core, keptLeader]);
+            keptLeader = true;
+            await RecoverAsync();
         }
 
-        await World.WaitUntilAsync(HasProgress, RecoverySecondsMax, () =>
-            $"progress in the core (S15). {string.Join(", ", World.Nodes.Select(n => $"{n.Name} {n.Readiness}"))}");
-        var recovered = World.Now;
-        await WaitUntilSettledAsync(RecoverySecondsMax);
         RequireProgress(World.Now - 20, CutLinks.OutageSecondsMax);
-        return keptLeader is null ? $"progress within {recovered - began:0} s" : "the leader did not resign";
+        return keptLeader ? "the leader did not resign" : $"progress within {recovered - began:0} s";
+
+        // S15 assumes a reachable leader. One outside the core usually resigns, but not always (decision 31).
+        bool RepairLeader()
+        {
+            if (HasProgress() || World.NodesOf(Roles.Coordinator).Except(core).FirstOrDefault(n => n.Host is not null) is not { } leader)
+            {
+                return false;
+            }
+
+            Repair([.. core, leader]);
+            return true;
+        }
+
+        async Task<double> RecoverAsync()
+        {
+            await World.WaitUntilAsync(HasProgress, RecoverySecondsMax, () =>
+                $"progress in the core (S15). {string.Join(", ", World.Nodes.Select(n => $"{n.Name} {n.Readiness}"))}");
+            var at = World.Now;
+            await WaitUntilSettledAsync(RecoverySecondsMax);
+            return at;
+        }
 
         bool HasProgress() => World.Now - began > 6
             && ReadyProxies.Exists(proxy => Enum.GetValues<Call>().All(call => Clients.LongestGap(call, World.Now - 6, proxy) < 6));
