@@ -131,13 +131,17 @@ internal sealed class Verbs
     private void RunSeeds(string name, List<int> seeds)
     {
         var scenario = Scenarios.ByName[name];
-        if (!seeds.TrueForAll(seed => Report(scenario.Run(seed), $"{name} {seed} 1")))
+        var required = scenario.Required?.Invoke(seeds.Count) ?? [];
+
+        // Any range of seeds can miss an event by chance, so as many more may follow.
+        var further = Enumerable.Range(seeds.LastOrDefault() + 1, seeds.Count).TakeWhile(_ => Happened.Shared.Missing(required).Count > 0);
+        if (!seeds.Concat(further).All(seed => Report(scenario.Run(seed), $"{name} {seed} 1")))
         {
             return;
         }
 
         Out.WriteLine(name == "range" ? $"{FaultTable.Shared}\n{Happened.Shared}" : Happened.Shared);
-        if (Happened.Shared.Missing(scenario.Required?.Invoke(seeds.Count) ?? []) is { Count: > 0 } missing)
+        if (Happened.Shared.Missing(required) is { Count: > 0 } missing)
         {
             Out.WriteLine($"never happened: {ListOrNone(missing)}");
             _failed = true;
