@@ -9,7 +9,7 @@ public sealed class BucketFaultTests
     public async Task Full_bucket_serves_reads_until_repair_frees_space(bool duringWrite)
     {
         await using var bucket = (await FakeS3.StartAsync()).As(S3Profile.Generic);
-        await using var site = await StartAsync(bucket);
+        await using var site = await StartAsync(bucket, hasOwnProcess: true);
         await site.CreateAsync("large");
         await site.InsertAsync("large", [.. Enumerable.Range(1, 10_000)]);
         await site.FlushAsync("large");
@@ -77,9 +77,9 @@ public sealed class BucketFaultTests
         await site.ExpectAsync(0, "the bucket is versioned", "doctor");
     }
 
-    private static async Task<Site> StartAsync(FakeS3 bucket)
+    private static async Task<Site> StartAsync(FakeS3 bucket, bool hasOwnProcess = false)
     {
-        var site = new Site(bucket) { IsHurried = false };
+        var site = new Site(bucket) { IsHurried = false, HasOwnProcess = hasOwnProcess };
         await site.StartAsync();
         await site.CreateAsync("c");
         await site.InsertAsync("c", 1);

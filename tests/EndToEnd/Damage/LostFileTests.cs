@@ -7,7 +7,7 @@ public sealed class LostFileTests : IAsyncLifetime
 {
     private const string Command = "minimilvus repair segments";
 
-    private readonly Site _site = new();
+    private readonly Site _site = new() { HasOwnProcess = true };
 
     public async Task InitializeAsync()
     {

@@ -21,6 +21,9 @@ internal sealed class Site(FakeS3? bucket = null) : IAsyncDisposable
     /// <summary>False keeps the default waits, so that nothing is deleted during a test.</summary>
     public bool IsHurried { get; init; } = true;
 
+    /// <summary>Required for reading metrics. Servers in one process share them, and one that stops removes them for all.</summary>
+    public bool HasOwnProcess { get; init; }
+
     public ServerProcess Server => _server ?? throw new InvalidOperationException("the server is stopped");
 
     private string[] Settings =>
@@ -36,7 +39,8 @@ internal sealed class Site(FakeS3? bucket = null) : IAsyncDisposable
 
     public string PathOf(string name) => Path.Combine(_folder.Path, name);
 
-    public async Task StartAsync() => _server = await ServerProcess.HostAsync(Data, Settings);
+    public async Task StartAsync() =>
+        _server = await (HasOwnProcess ? ServerProcess.StartAsync(Data, Settings) : ServerProcess.HostAsync(Data, Settings));
 
     public async Task StopAsync()
     {
