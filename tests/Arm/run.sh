@@ -20,6 +20,7 @@ program=bin/Release/net10.0/linux-arm64/MiniMilvus.Index.Tests
 
 # QEMU 7.2 never frees 0.3 MB per thread and 3 MB per graph's address space, so a single process would need more than 20 GB.
 slice=${MINIMILVUS_SLICE:-1/1}
+unset MINIMILVUS_SLICE # Otherwise SuiteFramework would divide each part again.
 for part in $(seq $((${slice%/*} - 1)) "${slice#*/}" 15); do
   "$emulator" $program --part "$(printf %x "$part")" || exit
 done | awk '/^[0-9]+ passed, / { passed += $1; failed += $3; skipped += $5; next } { print }
