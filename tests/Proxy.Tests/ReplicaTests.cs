@@ -171,6 +171,26 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    public async Task Slow_read_survives_the_move_of_one_of_its_shards()
+    {
+        await using var nodes = await Nodes.StartAsync(2, shards: 2);
+        await nodes.AssignAsync(nodes.Channels[0], (1, ReplicaState.Ready));
+        await nodes.AssignAsync(nodes.Channels[1], (1, ReplicaState.Ready));
+        nodes[1].BeforeAnswer = async ct =>
+        {
+            nodes[1].BeforeAnswer = _ => Task.CompletedTask;
+            nodes.World.Time.Advance(TimeSpan.FromSeconds(6));
+            await nodes.AssignAsync(nodes.Channels[1], (2, ReplicaState.Ready));
+            await HangAsync(ct);
+        };
+
+        var search = nodes.SearchAsync();
+        await AdvanceUntilAsync(nodes, search);
+
+        Assert.Equal([3L, 2, 4], await search);
+    }
+
+    [Fact]
     public async Task Proxy_that_has_missed_a_move_refreshes_its_catalog_before_it_fails_a_read()
     {
         await using var nodes = await Nodes.StartAsync(2);

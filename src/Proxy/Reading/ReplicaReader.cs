@@ -49,6 +49,7 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
                 catch (MiniMilvusException e) when (ShouldFailOver(e, at))
                 {
                     failure = e;
+                    began = e.InnerException is ShardMovedException ? time.GetTimestamp() : began; // The successor gets the whole wait.
                     if (e.Reason != ErrorReason.NotRetained)
                     {
                         continue;
@@ -182,7 +183,9 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
         }
         catch (OperationCanceledException) when (isSilent && !ct.IsCancellationRequested)
         {
-            throw MiniMilvusException.Unavailable($"{target.Node} does not answer");
+            throw MiniMilvusException.Unavailable($"{target.Node} did not answer before its shard moved", new ShardMovedException());
         }
     }
+
+    private sealed class ShardMovedException : Exception;
 }
