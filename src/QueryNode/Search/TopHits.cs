@@ -28,8 +28,12 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
     /// <summary>Up to this many hits are allocated at once, and checked for duplicates without a hash set.</summary>
     private const int FewHits = 16;
 
+    /// <summary>The largest inner product of two unit vectors, allowing for rounding.</summary>
+    private const float UnitProductMax = 1.000002f;
+
     private readonly SearchOptions _options = request.Options;
     private readonly bool _isDistance = request.Metric.IsDistance();
+    private readonly bool _isProduct = request.Metric == MetricType.IP;
     private readonly int _k = request.TopK;
     private readonly List<Hit> _hits = [];
     private bool _isSorted = true;
@@ -62,7 +66,7 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
 
         _isSorted = _isSorted && (_hits.Count == 0 || Compare(_hits[^1], hit) <= 0);
         _hits.EnsureCapacity(Math.Min(_k, FewHits));
-        _hits.Add(hit);
+        _hits.Add(hit with { Score = Rounded(hit.Score) });
 
         // An index offers its hits best first, so the first k set a threshold that rejects the rest.
         if ((Count == 0 && _hits.Count == _k) || _hits.Count >= (2L * _k) + SpareHits)
@@ -147,5 +151,8 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
         return true;
     }
 
-    private int Compare(float a, float b) => _isDistance ? a.CompareTo(b) : b.CompareTo(a);
+    private int Compare(float a, float b) => _isDistance ? a.CompareTo(b) : Rounded(b).CompareTo(Rounded(a));
+
+    /// <summary>Lets a range up to 1 include an exact match. A tolerance on the bound would put a row into two adjacent ranges.</summary>
+    private float Rounded(float score) => _isProduct && score is > 1 and <= UnitProductMax ? 1 : score;
 }
