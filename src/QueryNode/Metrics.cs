@@ -24,7 +24,10 @@ internal sealed class QueryNodeMetrics : IDisposable
         RowsConsumed = _meter.CreateCounter<long>("milvus_querynode_consumer_msg_count", "{row}", "rows consumed from the log");
         ColdReads = _meter.CreateCounter<long>("minimilvus_querynode_cold_reads", "{request}", "reads that included a cold segment");
         Evictions = _meter.CreateCounter<long>("minimilvus_querynode_evicted_segments", "{segment}", "segments evicted from memory");
-        ShardsClosed = _meter.CreateCounter<long>("minimilvus_querynode_closed_shards", "{shard}", "shards closed because they were idle");
+        ShardsClosed = _meter.CreateCounter<long>("minimilvus_querynode_closed_shards", "{shard}", "idle shards that were closed");
+        RowsScanned = _meter.CreateCounter<long>(
+            "minimilvus_querynode_filter_scanned_rows", "{row}", "rows that filters scanned without an index, once per condition");
+        RowsScanned.Add(0);
         WaitTime = _meter.CreateHistogram<double>(
             "milvus_querynode_sq_wait_tsafe_latency", "ms", "how long reads waited for tSafe to reach their guarantee timestamp");
         _meter.CreateObservableGauge(
@@ -41,6 +44,7 @@ internal sealed class QueryNodeMetrics : IDisposable
     public Counter<long> ColdReads { get; }
     public Counter<long> Evictions { get; }
     public Counter<long> ShardsClosed { get; }
+    public Counter<long> RowsScanned { get; }
     public Histogram<double> WaitTime { get; }
 
     public long GrowingRows => Interlocked.Read(ref _growingRows);

@@ -3,6 +3,7 @@ using System.ComponentModel.DataAnnotations;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Hnsw;
+using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.QueryNode;
 
@@ -101,9 +102,13 @@ public sealed record QueryNodeOptions
     public long SealedBytesMax { get; init; } = 8L << 30;
 
     /// <summary>
-    /// A segment that is not read for this long is evicted. If zero, segments in a bucket are never loaded and local ones never time out.
+    /// A segment that is not read for this long is evicted, even if its space is not needed. The default is never. If zero, segments in a
+    /// bucket are never loaded, and local ones are always loaded with their shard.
     /// </summary>
-    public TimeSpan SegmentIdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
+    public TimeSpan SegmentIdleTimeout { get; init; } = TimeSpan.MaxValue;
+
+    /// <summary>The number of files that resident segments may map. Cold reads and compactions need the rest.</summary>
+    internal int MappingsMax { get; init; } = MappedPages.CountMax / 4 * 3;
 
     /// <summary>The number of a shard's sealed segments that are loaded concurrently.</summary>
     [Range(1, int.MaxValue)]
@@ -125,16 +130,16 @@ public sealed record QueryNodeOptions
     /// </summary>
     internal bool IsColdSearchExact { get; init; }
 
-    /// <summary>A node with at most this many shards keeps all of them open. With more, a shard opens when it is first used.</summary>
+    /// <summary>How many shards a start or failover opens before their first use. It also raises <see cref="IdleShardsMax"/>.</summary>
     [Range(0, int.MaxValue)]
     public int ShardsKeptOpen { get; init; } = 32;
 
-    /// <summary>On a node with more shards, one that is flushed and unused for this long is closed.</summary>
-    [TimeRange("00:00:00.1", TimeRangeAttribute.TimerMax)]
-    public TimeSpan ShardIdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
+    /// <summary>How many shards stay open although they are flushed and no read holds them.</summary>
+    [Range(0, int.MaxValue)]
+    public int IdleShardsMax { get; init; } = 1024;
 
-    /// <summary>How often idle shards are closed. Under memory pressure, this also replaces <see cref="ShardIdleTimeout"/>.</summary>
-    internal TimeSpan ShardCheckInterval => TimeSpan.FromSeconds(Math.Min(5, ShardIdleTimeout.TotalSeconds));
+    /// <summary>A flushed shard that is unused for this long is closed, even if its space is not needed. The default is never.</summary>
+    public TimeSpan ShardIdleTimeout { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>The limit on the messages of one log that wait for shards that are loading or blocked.</summary>
     internal long QueuedBytesMax => Math.Min(32 << 20, GrowingBytesMax / 8);

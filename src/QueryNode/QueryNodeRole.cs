@@ -70,7 +70,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var budget = _parts.Growing;
         // When the growing quota is full, shards stop reading the log and reads stall, so writes must be throttled earlier.
         memory.Watch(() => (double)budget.Used / budget.BytesMax);
-        _positions = new ReaderPositions(coordinator, options, time, _logger);
+        _positions = new ReaderPositions(coordinator, catalog, options, time, _logger);
         _assignments = new ShardAssignments(log, catalog, _parts, _positions, time, _logger);
         _shards = _assignments.Runners;
         _reporter = new ReplicaReporter(catalog, coordinator, _shards, options, time, _logger);
@@ -103,7 +103,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var background = new[] { _parts.Builder.RunAsync(stop.Token), _parts.SavedGraphs.RunAsync(stop.Token),
-            _parts.Postings.RunAsync(stop.Token),
+            _parts.Postings.RunAsync(stop.Token), new Reclaimer(_shards, _parts, _time).RunAsync(stop.Token),
             _positions.RunAsync(stop.Token) };
         try
         {
@@ -124,7 +124,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     public async ValueTask<SearchResult> SearchAsync(SearchRequest request, CancellationToken ct)
     {
-        var (record, shards) = await PrepareAsync(request.Collection, request.SchemaVersion, request.Channels, ct);
+        var record = await FindLoadedAsync(request.Collection, request.SchemaVersion, ct);
         var field = record.Schema.Find(request.VectorField);
         var hasByteQueries = field is { Type: DataType.SparseFloatVector or DataType.BinaryVector }
             && request.ByteQueries.Length == request.QueryCount;
@@ -144,9 +144,11 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             request = request with { RangeFilter = null };
         }
 
-        using var view = await OpenViewAsync(
-            record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
-        using var segments = SourceOf(view, record, [request.VectorField], request.OutputFields);
+        using var held = new HeldShards(_shards, _options.LoadWait, _time);
+        var shards = await held.OpenAsync(record, request.Channels, ct);
+        using var view = await OpenViewAsync(record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions,
+            request.IgnoreGrowing, request.Filter, [request.VectorField], isUse: true, ct);
+        using var segments = SourceOf(view, record, [request.VectorField], request.OutputFields, isUse: true);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         var result = await new SearchJobs(request, record, view, segments, _reads).RunAsync(ct);
         _metrics.Searches.Add(1);
@@ -168,15 +170,18 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             await _catalog.RefreshAsync(ct); // C2: a subscriber would never receive the rows that an outdated time to live hides.
         }
 
-        var (record, shards) = await PrepareAsync(request.Collection, request.SchemaVersion, request.Channels, ct);
+        var record = await FindLoadedAsync(request.Collection, request.SchemaVersion, ct);
         if (request.Offset < 0 || request.Limit < 0)
         {
             throw MiniMilvusException.Invalid($"query: expected offset and limit ≥ 0, found {request.Offset} and {request.Limit}");
         }
 
-        using var view = await OpenViewAsync(
-            record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
-        using var segments = SourceOf(view, record, [], request.OutputFields);
+        var isUse = !request.CountOnly || request.Filter.Length > 0; // Admin pages count the rows of every collection.
+        using var held = new HeldShards(_shards, _options.LoadWait, _time);
+        var shards = await held.OpenAsync(record, request.Channels, ct);
+        using var view = await OpenViewAsync(record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions,
+            request.IgnoreGrowing, request.Filter, [], isUse, ct);
+        using var segments = SourceOf(view, record, [], request.OutputFields, isUse);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
         return await new SegmentRetriever(request, view, segments, _reads).RunAsync(ct);
@@ -185,7 +190,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     public async ValueTask<Timestamp> ReachAsync(
         CollectionId collection, ImmutableArray<VChannel> channels, Timestamp guarantee, CancellationToken ct)
     {
-        var (_, shards) = await PrepareAsync(collection, schemaVersion: 0, channels, ct);
+        using var held = new HeldShards(_shards, _options.LoadWait, _time);
+        var shards = await held.OpenAsync(await FindLoadedAsync(collection, schemaVersion: 0, ct), channels, ct);
         return await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, ReadCut.None, ct);
     }
 
@@ -196,9 +202,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             return ValueTask.FromResult(new LoadStatus(0, []));
         }
 
-        var runners = record.Channels.Select(_shards.Find).OfType<ShardRunner>().ToList();
-        var closed = record.Channels.Where(_shards.IsClosed).ToList();
-        var progress = (int)runners.Select(r => r.Progress).Concat(closed.Select(_ => 100)).DefaultIfEmpty().Average();
+        var assigned = _shards.Of(collection);
+        var (runners, closed) = (assigned.Values.OfType<ShardRunner>().ToList(), assigned.Keys.Where(c => assigned[c] is null).ToList());
+        var progress = (int)assigned.Values.Select(r => r is null or { OpenReason: OpenReason.Use, Failure: null } ? 100 : r.Progress)
+            .DefaultIfEmpty().Average(); // Q18
         var shards = runners.ConvertAll(r => r.LoadedShard?.Snapshot ?? ShardSnapshot.Empty);
         var segments = _catalog.Current.SegmentsOf(collection).Values
             .Where(s => s.State == SegmentState.Flushed && closed.Contains(s.Channel) && record.Partitions.Any(p => p.Id == s.Partition))
@@ -207,8 +214,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 shard => shard.Cold.Select(s => StoredSegment.Describe(s.Record, record))
                     .Concat(shard.Segments.Select(s => s.Describe()))));
         var prewarms = runners.Select(r => r.Prewarm)
-            .Concat(closed.Where(_ => record.Prewarm is not null)
-                .Select(c => new PrewarmProgress(record.Prewarm!.At, 0, $"{c} was closed; prewarm it again")))
+            .Concat(closed.Where(_ => record.Prewarm is not null).Select(c => new PrewarmProgress(
+                record.Prewarm!.At, 0, _parts.Eviction.IsPrewarmed(record) ? null : $"{c} was closed; prewarm it again")))
             .DefaultIfEmpty(new PrewarmProgress(default, 0, null));
         return ValueTask.FromResult(new LoadStatus(progress, [.. segments])
         {
@@ -240,11 +247,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     }
 
     private CompiledFilter? Compile(string filter, CollectionSchema schema) =>
-        filter.Length == 0 ? null : _filters.GetOrParse(schema, [filter], () => CompiledFilter.Of(filter, schema));
+        filter.Length == 0 ? null : _filters.GetOrParse(schema, [filter], () => CompiledFilter.Of(filter, schema, _metrics.RowsScanned.Add));
 
-    private ISegmentSource SourceOf(ReadView view, CollectionRecord record, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output)
+    private ISegmentSource SourceOf(
+        ReadView view, CollectionRecord record, ImmutableArray<FieldId> searched, ImmutableArray<FieldId> output, bool isUse)
     {
-        if (view.Cold.IsEmpty || ColdRead.Of(view, record, searched, output, _parts.Cold, _reads) is not { } cold)
+        if (view.Cold.IsEmpty || ColdRead.Of(view, record, searched, output, isUse, _parts, _reads) is not { } cold)
         {
             return view;
         }
@@ -257,9 +265,11 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// Waits for the guarantee and takes the snapshots. If compaction may have purged rows visible at the read timestamp, the read retries
     /// at a later timestamp, or fails if it requires that exact one (Q7, Q6).
     /// </summary>
+    /// <param name="isUse">False if the read must neither load segments nor keep them in memory.</param>
     private async ValueTask<ReadView> OpenViewAsync(
         CollectionRecord record, ImmutableArray<LoadedShard> shards, Timestamp guarantee, ReadCut cut, bool isExact,
-        ImmutableArray<PartitionId> partitions, bool ignoreGrowing, string filter, CancellationToken ct)
+        ImmutableArray<PartitionId> partitions, bool ignoreGrowing, string filter, ImmutableArray<FieldId> searched, bool isUse,
+        CancellationToken ct)
     {
         isExact |= !cut.IsNone;
         for (var began = _parts.Eviction.Now; ;)
@@ -273,8 +283,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 view = Open(view.At, await _catalog.RefreshAsync(ct));
             }
 
-            _parts.Eviction.Touch(view);
-            if (!view.Cold.IsEmpty && _parts.Eviction.RequestReload(view.Cold.Select(p => p.Stored), began))
+            if (isUse)
+            {
+                _parts.Eviction.Touch(view);
+            }
+
+            if (isUse && !view.Cold.IsEmpty && _parts.Eviction.RequestLoads(ColdRead.FindCopied(view, searched), began))
             {
                 view.Dispose();
                 var left = TimeSpan.FromMilliseconds(Math.Max(1, (began + _options.LoadWait - _parts.Eviction.Now).TotalMilliseconds));
@@ -326,22 +340,19 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     }
 
     /// <summary>
-    /// Whether each of the collection's shards assigned to this node has loaded or failed permanently. A node with many shards
-    /// waits for none.
+    /// Whether each of the collection's shards assigned to this node has loaded or failed permanently, or will be loaded on first use.
     /// </summary>
     public bool IsSettled(CollectionId collection)
     {
-        var (view, node) = (_catalog.Current, Volatile.Read(ref _node));
+        var (view, node, shards) = (_catalog.Current, Volatile.Read(ref _node), _shards.Of(collection));
         return view.FindCollection(collection) is not { IsLoaded: true } record || (node != 0 && record.Channels.All(c =>
             _assignments.IsAssigned(view, c, node)
-                ? _shards.HasMany || (_shards.Find(c) is { } runner && (runner.Progress == 100 || IsPermanent(runner.Failure)))
+                ? shards.TryGetValue(c, out var runner) && (runner is not { OpenReason: OpenReason.Preload, Progress: < 100 }
+                    || runner.Failure is MiniMilvusException { Kind: ErrorKind.Corrupted })
                 : !view.ReplicasOf(c).IsEmpty));
     }
 
-    private static bool IsPermanent(Exception? failure) => failure is MiniMilvusException { Kind: ErrorKind.Corrupted };
-
-    private async ValueTask<(CollectionRecord Record, ImmutableArray<LoadedShard> Shards)> PrepareAsync(
-        CollectionId collection, int schemaVersion, ImmutableArray<VChannel> channels, CancellationToken ct)
+    private async ValueTask<CollectionRecord> FindLoadedAsync(CollectionId collection, int schemaVersion, CancellationToken ct)
     {
         var catalog = _catalog.Current;
         if (catalog.FindCollection(collection) is not { IsLoaded: true } known || known.Schema.Version < schemaVersion)
@@ -362,62 +373,6 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             await _assignments.WaitUntilReconciledAsync(ct);
         }
 
-        var wanted = channels.IsDefaultOrEmpty ? record.Channels : channels;
-        var shards = ImmutableArray.CreateBuilder<LoadedShard>(wanted.Length);
-        foreach (var channel in wanted)
-        {
-            if (_shards.Use(channel) is { Ready: { } ready } runner)
-            {
-                runner.WasRead = true;
-                shards.Add(ready);
-            }
-        }
-
-        if (shards.Count == wanted.Length)
-        {
-            return (record, shards.MoveToImmutable());
-        }
-
-        shards.Clear();
-        using var loadTimeout = new CancellationTokenSource(_options.LoadWait, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, loadTimeout.Token);
-        foreach (var channel in wanted)
-        {
-            shards.Add(await WaitUntilReadyAsync(record, channel, either.Token, ct));
-        }
-
-        return (record, shards.MoveToImmutable());
-    }
-
-    /// <summary>Waits briefly for a shard that is loading. If it is still not ready, the entire read fails (Q6).</summary>
-    private async ValueTask<LoadedShard> WaitUntilReadyAsync(
-        CollectionRecord record, VChannel channel, CancellationToken loadTimeout, CancellationToken ct)
-    {
-        while (true)
-        {
-            var runner = _shards.Use(channel);
-            var changed = runner?.PhaseChanged;
-            if (runner is { Ready: { } shard })
-            {
-                return shard;
-            }
-
-            var failure = runner?.Failure;
-            if (changed is null || failure is not null || loadTimeout.IsCancellationRequested)
-            {
-                ct.ThrowIfCancellationRequested();
-                // Corruption is not transient, so a retriable error would only hide it.
-                throw IsPermanent(failure)
-                    ? MiniMilvusException.Corrupted(ErrorReason.SegmentLoadFailed, $"collection {record.Name}: {failure!.Message}", failure)
-                    : MiniMilvusException.Unavailable(
-                        ErrorReason.CollectionNotFullyLoaded, $"collection {record.Name}: channel {channel} is {runner?.Progress ?? 0}% "
-                            + $"loaded{(failure is null ? "" : $"; last error: {failure.Message}")}");
-            }
-
-            // The continuation swallows the cancellation. The next iteration reports it.
-            await changed.WaitAsync(loadTimeout)
-                .ContinueWith(
-                    static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        }
+        return record;
     }
 }

@@ -108,6 +108,7 @@ public sealed class SettingsPageTests
         string text => text,
         IReadOnlyList<string> texts => string.Join(',', texts),
         TimeSpan { Ticks: 0 } => "0",
+        TimeSpan { Ticks: long.MaxValue } => "never",
         TimeSpan time when time.TotalDays >= 1 => $"{time.TotalDays} day",
         TimeSpan time when time.TotalHours >= 1 => $"{time.TotalHours} h",
         TimeSpan time when time.TotalMinutes >= 1 => $"{time.TotalMinutes} min",

@@ -43,7 +43,7 @@ public sealed class CompactionTests
     [Theory, InlineData(6), InlineData(5)]
     public async Task Output_of_evicted_inputs_is_skipped_only_if_all_were_empty(int deleted)
     {
-        await using var world = await World.ReadyAsync();
+        await using var world = await World.ReadyAsync(options: Cold.LazyNode.TimesOut);
         var (first, second) = await TwoAsync(world);
         world.Delete(20, [.. Enumerable.Range(1, deleted).Select(k => (long)k)]);
         var live = await world.KeysAsync(20);

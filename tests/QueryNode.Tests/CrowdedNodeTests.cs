@@ -96,14 +96,14 @@ public sealed class CrowdedNodeTests : IDisposable
             await world.PutAsync(CatalogKeys.Replicas(channel), CatalogCodec.Encode(new ShardReplicas(channel, [replica])));
         }
 
-        var positions = new ReaderPositions(world.Coordinator, options, world.Time, world.Journal);
+        var positions = new ReaderPositions(world.Coordinator, world.Catalog, options, world.Time, world.Journal);
         positions.Registered(Self);
         var parts = BareShard.PartsOf(options, world);
         _budget = parts.Growing;
         var log = new LogDispatcher(world.Channels[0].PChannel, world.Log, options.QueuedBytesMax, _ => { });
         var shards = new ShardRunners(
-            (channel, _) => new(channel, World.Collection, log, world.Catalog, parts, positions, world.Time, world.Journal),
-            world.Catalog, parts);
+            (channel, reason) => new(channel, reason, log, world.Catalog, parts, positions, world.Time, world.Journal),
+            world.Catalog, parts, positions);
         shards.Reconcile(world.Catalog.Current, [(World.Collection, world.Channels)]);
         _stop.Token.Register(() => _ = shards.StopAllAsync());
         _ = new CrowdedNode(world.Catalog, world.Coordinator, shards, _budget, options, _time, world.Journal).RunAsync(Self, _stop.Token);

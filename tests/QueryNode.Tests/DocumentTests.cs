@@ -50,7 +50,7 @@ public sealed class DocumentTests
     [Fact]
     public void New_keys_replace_only_indexes_that_are_idle()
     {
-        var indexes = new ValueIndexes(mayGrow: () => true);
+        var indexes = new ValueIndexes(fullness: () => 0);
         IndexedValue[] keys = [.. Enumerable.Range(0, 100).Select(i => KeyOf($"key{i}"))];
         Assert.False(indexes.Use([KeyOf("id")], TimeSpan.Zero));
         Assert.True(indexes.Use(keys, TimeSpan.Zero));
@@ -63,22 +63,31 @@ public sealed class DocumentTests
     }
 
     [Theory]
-    [InlineData(10, true, 1)]
-    [InlineData(10, false, 0)]
-    [InlineData(2000, true, 0)]
-    public void Index_on_first_use_needs_memory_and_short_values(int length, bool hasMemory, int blocks)
+    [InlineData(10, 0.9, 200)]
+    [InlineData(10, 1, 0)]
+    [InlineData(2000, 0.1, 200)]
+    [InlineData(2000, 0.9, 100)]
+    public void Index_on_first_use_grows_as_its_budget_allows_and_is_never_abandoned(int length, double fullness, int indexed)
     {
-        var texts = Array.ConvertAll(s_keys[..100], ReadOnlyMemory<byte> (key) =>
-            System.Text.Encoding.UTF8.GetBytes($$"""{"text":"{{key}}{{new string('x', length)}}"}"""));
-        var rows = new RowBatch(World.Id, World.Rows(s_keys[..100]).Columns.SetItem(3, new JsonColumn(World.Meta, texts)));
-        var segment = BareShard.PartsOf(new()).Resident(rows, new long[100]);
-        var index = new FieldValues(new(KeyOf("text"), () => hasMemory));
-        while (index.HasWork(segment))
-        {
-            index.Extend(segment, default);
-        }
+        var index = new FieldValues(new(KeyOf("text"), () => fullness));
+        Extend(100);
+        Assert.Equal(indexed, Extend(200));
+        fullness = 0;
+        Assert.Equal(300, Extend(300));
 
-        Assert.Equal(blocks, index.ValueBlocks.Length);
+        int Extend(int count)
+        {
+            var texts = Array.ConvertAll(s_keys[..count], ReadOnlyMemory<byte> (key) =>
+                System.Text.Encoding.UTF8.GetBytes($$"""{"text":"{{key}}{{new string('x', length)}}"}"""));
+            var rows = new RowBatch(World.Id, World.Rows(s_keys[..count]).Columns.SetItem(3, new JsonColumn(World.Meta, texts)));
+            var segment = BareShard.PartsOf(new()).Resident(rows, new long[count]);
+            while (index.HasWork(segment))
+            {
+                index.Extend(segment, default);
+            }
+
+            return index.Rows;
+        }
     }
 
     private static IndexedValue KeyOf(string name) =>

@@ -149,15 +149,18 @@ public sealed class LocalEvictionTests
         {
             SkippedFields = [World.Vector], Partitions = [.. world.Record.Partitions.Select(p => p with { IsReleased = true })],
         });
-        await world.Time.ArmedAsync(EvictionPolicy.Hysteresis);
-        world.Time.Advance(TimeSpan.FromHours(1));
-        await world.Time.ArmedAsync(EvictionPolicy.Hysteresis);
+        world.Time.Advance(TimeSpan.FromDays(30));
 
+        // The loader evicts before it reports on a prewarm, which would then have to load the files again.
+        var at = Timestamp.FromUnixMilliseconds(world.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        await world.PutAsync(world.Record with { Prewarm = new PrewarmRecord(at, TimeSpan.Zero) });
+        await LazyNode.UntilAsync(() => StatusOf(world).Prewarm == new PrewarmProgress(at, 100, null));
         Assert.Equal((2, 2), (world.Files.Opened, world.Files.Mapped));
     }
 
     private static async Task<World> LoadedAsync(QueryNodeOptions? options = null)
     {
+        options ??= LazyNode.TimesOut;
         var world = await World.StartAsync(options: options, run: false, loadWait: TimeSpan.FromSeconds(30));
         world.Insert(10, [.. Enumerable.Range(0, 300).Select(k => (long)k)]);
         await world.IndexAsync(await world.FlushAsync(1), "lists");

@@ -43,7 +43,7 @@ public sealed class PostingTests
         ],
     };
 
-    private static readonly ImmutableArray<ValueIndex> s_values = [new(new IndexedValue(s_schema.PrimaryKey, []), MayGrow: null)];
+    private static readonly ImmutableArray<ValueIndex> s_values = [new(new IndexedValue(s_schema.PrimaryKey, []), Fullness: null)];
 
     private static readonly TextAnalyzer s_analyzer = TextAnalyzer.Of(s_schema.Find(s_text)!);
 

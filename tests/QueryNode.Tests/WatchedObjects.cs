@@ -19,7 +19,7 @@ internal sealed class WatchedObjects(IObjectStore inner) : IObjectStore
 
     public int Opened => _views.Count;
 
-    public bool MapsViews { get; init; }
+    public bool MapsViews { get; set; }
 
     /// <summary>Which objects cannot be viewed or put for now.</summary>
     public Func<string, bool> IsAway { get; set; } = static _ => false;

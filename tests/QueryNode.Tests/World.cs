@@ -68,7 +68,8 @@ internal sealed class World : IAsyncDisposable
     public FakePeer Peer { get; } = new();
     public CatalogView Catalog { get; }
     public FakeCoordinator Coordinator { get; } = new() { NodeId = 7 };
-    public MemoryBudget Memory { get; } = MemoryBudget.Unbounded;
+    public MemoryBudget Memory => field ??= new(long.MaxValue, () => IsMemoryFull ? long.MaxValue : 0);
+    public bool IsMemoryFull { get; set; }
     public Journal Journal { get; private set; } = new();
     public ImmutableArray<VChannel> Channels { get; }
     public QueryNodeRole Node { get; private set; }
@@ -262,6 +263,7 @@ internal sealed class World : IAsyncDisposable
             Id = id, Collection = Collection, Partition = partition
                 ?? Partition, Channel = Channels[shard], State = SegmentState.Flushed, Rows = rows.Count,
             ManifestPath = path, Start = origin.Start, End = origin.End, MinTick = manifest.MinTick, MaxTick = manifest.MaxTick,
+            Bytes = manifest.Files.Sum(f => f.Bytes),
         };
     }
 

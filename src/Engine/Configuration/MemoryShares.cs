@@ -62,6 +62,7 @@ internal static class MemoryShares
                 GrowingBytesMax = Fit(options, options.QueryNode.GrowingBytesMax, s_usual.QueryNode.GrowingBytesMax, bytesMax / 3),
                 ResultBytesMax = (int)Fit(options, options.QueryNode.ResultBytesMax, s_usual.QueryNode.ResultBytesMax, bytesMax / 6),
                 SealedBytesMax = Fit(options, options.QueryNode.SealedBytesMax, s_usual.QueryNode.SealedBytesMax, bytesMax / 2),
+                IdleShardsMax = (int)Fit(options, options.QueryNode.IdleShardsMax, s_usual.QueryNode.IdleShardsMax, bytesMax >> 21, 0),
             },
             Cache = options.Cache with
             {

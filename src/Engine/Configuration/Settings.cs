@@ -62,6 +62,9 @@ internal sealed class Settings
         [typeof(decimal)] = new DecimalConverter(),
     };
 
+    /// <summary>The value of a timeout that is off. It is accepted only where it is the default.</summary>
+    private const string Never = "never";
+
     private readonly Dictionary<string, string?> _values;
     private readonly Func<string, string> _sourceOf;
     private readonly List<EffectiveSetting> _effective = [];
@@ -123,7 +126,9 @@ internal sealed class Settings
                 var source = _values.TryGetValue(key, out var text) ? _sourceOf(key) : DefaultSource;
                 if (text is not null)
                 {
-                    property.SetValue(options, Convert(key, text, property, source));
+                    property.SetValue(options, text == Never && TimeSpan.MaxValue.Equals(property.GetValue(options))
+                        ? TimeSpan.MaxValue
+                        : Convert(key, text, property, source));
                     _given.Add($"options.{prefix.Replace(':', '.')}{property.Name}");
                 }
 
@@ -152,6 +157,7 @@ internal sealed class Settings
     {
         var text = value is IReadOnlyList<string> list
             ? string.Join(',', list)
+            : TimeSpan.MaxValue.Equals(value) ? Never
             : System.Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
         var isSecret = key.Contains("Secret", StringComparison.Ordinal) || key.Contains("Password", StringComparison.Ordinal);
         return isSecret && text.Length > 0 ? "***" : text;

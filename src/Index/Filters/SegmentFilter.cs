@@ -45,6 +45,9 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
     /// <summary>Selected rows are copied before they are tested, at most this many at a time.</summary>
     private const int PickedRowsMax = 128;
 
+    /// <summary>The rows tested without an index, once per condition. Deferred tests are few, and are not counted.</summary>
+    public long RowsScanned { get; private set; }
+
     /// <summary>Estimates the cost of a condition, in rows tested.</summary>
     public static long CostOf(PredicateNode node, IFilterSource segment, int rows) => node switch
     {
@@ -144,11 +147,12 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
     private void Scan(PredicateNode node, BitSet rows, int row, int end)
     {
         KnownWords? words = null;
+        int wordsEnd = 0;
         while ((row = rows.NextSet(row)) >= 0 && row < end)
         {
             var (columns, firstRow, count) = segment.ColumnsOf(row);
             int runEnd = Math.Min(end, firstRow + count), candidates = rows.Count(row, runEnd - row);
-            words ??= new KnownWords(segment.FindWords);
+            words ??= new KnownWords(FindWords);
             if ((long)candidates * (node.IsRowWise ? 2 : ColumnarSpeedup) > runEnd - firstRow)
             {
                 ulong[] rented = ArrayPool<ulong>.Shared.Rent(ColumnPredicate.WordsFor(runEnd - firstRow));
@@ -168,9 +172,20 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
 
             row = runEnd;
 
-            void Evaluate(int length, ReadOnlyMemory<int> picked, Span<ulong> into) => node.Evaluate(
-                new ColumnBatch(columns, length, stop) { Seed = seed, FirstRow = firstRow, Words = words, Picked = picked },
-                into[..ColumnPredicate.WordsFor(length)]);
+            void Evaluate(int length, ReadOnlyMemory<int> picked, Span<ulong> into)
+            {
+                node.Evaluate(
+                    new ColumnBatch(columns, length, stop) { Seed = seed, FirstRow = firstRow, Words = words, Picked = picked },
+                    into[..ColumnPredicate.WordsFor(length)]);
+                RowsScanned += Math.Clamp(runEnd - wordsEnd, 0, length);
+            }
+        }
+
+        BitSet? FindWords(FieldId field, TextQuery query)
+        {
+            BitSet? found = segment.FindWords(field, query);
+            wordsEnd = found?.Length ?? 0;
+            return found;
         }
     }
 }

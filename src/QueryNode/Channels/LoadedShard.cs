@@ -56,7 +56,7 @@ internal sealed class LoadedShard(
     private readonly Dictionary<SegmentId, LogPosition> _startPositions = [];
     private IReadOnlySet<SegmentId> _awaitingRebuild = new HashSet<SegmentId>();
     private bool _hasCaughtUp;
-    private readonly ValueIndexes _valueIndexes = new(() => parts.Sealed.Postings.Used < parts.Sealed.BytesMax / 4);
+    private readonly ValueIndexes _valueIndexes = new(() => parts.Sealed.IndexFullness);
 
     /// <summary>Rows before this position are in sealed segments, except those of the damaged segments in _awaitingRebuild.</summary>
     private LogPosition _flushedUntil;
@@ -288,7 +288,7 @@ internal sealed class LoadedShard(
         }
     }
 
-    /// <summary>Starts indexing the keys of a filter in the background, unless they are already indexed.</summary>
+    /// <summary>Starts indexing the keys of a filter in the background. At the limits, it drops the idle indexes.</summary>
     public void OnFiltered(IndexedValue[] keys)
     {
         lock (_valueIndexes)
@@ -297,6 +297,11 @@ internal sealed class LoadedShard(
             {
                 SetIndexes(_valueIndexes.All);
             }
+        }
+
+        if (keys.Length > 0 && parts.Sealed.IndexFullness >= 1)
+        {
+            parts.SpaceNeeded.Pulse();
         }
     }
 

@@ -122,10 +122,7 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
     private int RequestSegments(LoadStatus old, IEnumerable<StoredSegment> cold)
     {
         var (resident, now) = (old.Segments.Where(s => s.Bytes > 0).Select(s => s.Id).ToHashSet(), parts.Eviction.Now);
-
-        // HasExpired(now) is true only if the idle timeout is zero, in which case segments in a bucket are never loaded.
-        var missing = cold
-            .Where(s => resident.Contains(s.Id) && s.RetryAt <= now && !parts.Eviction.HasExpired(now)).ToList();
+        var missing = cold.Where(s => resident.Contains(s.Id) && s.RetryAt <= now && !parts.Eviction.LoadsNone).ToList();
         foreach (var segment in missing)
         {
             segment.UsedAt = now;

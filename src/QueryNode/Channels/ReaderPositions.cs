@@ -2,46 +2,67 @@ using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Tells the coordinator the oldest log position that this node needs on each pchannel, so that the log is retained from there (S3). Each
-/// shard needs its current read position or its checkpoint, whichever is older, because a reload starts at the checkpoint.
+/// Tells the coordinator the oldest log position that this node needs on each pchannel, so that the log is retained from there (S3). An
+/// open shard needs its read position. Every assigned shard needs its checkpoint, so a closed one opens without a report (Q18).
 /// </summary>
-internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions options, TimeProvider time, ILogger logger)
+internal sealed class ReaderPositions(
+    ICoordinator coordinator, CatalogView catalog, QueryNodeOptions options, TimeProvider time, ILogger logger)
 {
     private readonly Lock _gate = new();
     private readonly AsyncGate _reporting = new();
-    private readonly Dictionary<VChannel, Func<LogPosition>> _needed = [];
-
-    /// <summary>Null if the outcome of the last report is unknown. Guarded by <see cref="_reporting"/>.</summary>
-    private readonly Dictionary<PChannel, LogPosition?> _reported = [];
+    private readonly AsyncSignal _logAdded = new();
+    private readonly Dictionary<PChannel, LogHold> _logs = [];
     private readonly TaskCompletionSource<long> _node = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public void Registered(long node) => _node.TrySetResult(node);
 
-    /// <summary>Sets how a shard's position is found. When this returns, the log is retained from there.</summary>
-    /// <param name="isRetry">Reports even if an earlier report covers the position, because that may have ended with a session.</param>
-    public async ValueTask SetAsync(VChannel channel, Func<LogPosition> needed, bool isRetry, CancellationToken ct)
+    public void Assign(IEnumerable<VChannel> before, IEnumerable<VChannel> now)
     {
         lock (_gate)
         {
-            _needed[channel] = needed;
+            before.ToList().ForEach(shard => _logs[shard.PChannel].Assigned.Remove(shard));
+            foreach (var shard in now)
+            {
+                var log = _logs.GetValueOrDefault(shard.PChannel) ?? (_logs[shard.PChannel] = new(shard.PChannel));
+                log.Assigned.Add(shard);
+                if (log.RetainedFrom == LogPosition.Max)
+                {
+                    _logAdded.Pulse();
+                }
+            }
+        }
+    }
+
+    /// <summary>Sets how a shard's position is found. When this returns, the log is retained from there.</summary>
+    /// <param name="isRetry">Reports even if an earlier report covers the position, because that may have ended with a session.</param>
+    public ValueTask SetAsync(VChannel channel, Func<LogPosition> needed, bool isRetry, CancellationToken ct)
+    {
+        LogHold log;
+        lock (_gate)
+        {
+            log = _logs[channel.PChannel];
+            log.Open[channel] = needed;
+            if (!IsDue())
+            {
+                return default; // Without waiting for a report in progress, which a full store may block.
+            }
         }
 
-        using var turn = await _reporting.EnterAsync(ct);
-        if (isRetry || !(_reported.GetValueOrDefault(channel.PChannel) <= needed()))
-        {
-            await ReportAsync(channel.PChannel, LowestPositionOf(channel.PChannel), ct);
-        }
+        return ReportAsync(log, IsDue, ct);
+
+        bool IsDue() => isRetry || needed() < log.RetainedFrom;
     }
 
     public void Remove(VChannel channel)
     {
         lock (_gate)
         {
-            _needed.Remove(channel);
+            _logs[channel.PChannel].Open.Remove(channel);
         }
     }
 
@@ -49,39 +70,66 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
     {
         while (true)
         {
-            await Task.Delay(options.ReportInterval, time, ct);
-            using var turn = await _reporting.EnterAsync(ct);
-            foreach (var channel in _reported.Keys.ToList())
+            var added = _logAdded.Next;
+            List<LogHold> logs;
+            lock (_gate)
             {
-                var position = LowestPositionOf(channel);
+                logs = [.. _logs.Values];
+            }
+
+            foreach (var log in logs)
+            {
                 try
                 {
-                    await (position == _reported[channel] ? default : ReportAsync(channel, position, ct));
+                    await ReportAsync(log, () => !log.IsConfirmed || LowestPositionOf(log) != log.RetainedFrom, ct);
                 }
                 catch (Exception e) when (e is not OperationCanceledException)
                 {
                     // The previous, lower position stays in effect, which is safe.
-                    Log.ReportFailed(logger, e, channel, position);
+                    Log.ReportFailed(logger, e, log.Channel, log.RetainedFrom);
                 }
             }
+
+            await Task.WhenAny(added.WaitAsync(options.ReportInterval, time, ct)); // WhenAny does not throw on a timeout.
+            ct.ThrowIfCancellationRequested();
         }
     }
 
-    private async ValueTask ReportAsync(PChannel channel, LogPosition position, CancellationToken ct)
+    private async ValueTask ReportAsync(LogHold log, Func<bool> isDue, CancellationToken ct)
     {
-        _reported[channel] = null;
-        await coordinator.ReportReaderPositionAsync(await _node.Task.WaitAsync(ct), channel, position, ct);
-        _reported[channel] = position;
-    }
-
-    private LogPosition LowestPositionOf(PChannel channel)
-    {
-        List<Func<LogPosition>> shards;
+        using var turn = await _reporting.EnterAsync(ct);
+        LogPosition position;
         lock (_gate)
         {
-            shards = [.. _needed.Where(shard => shard.Key.PChannel == channel).Select(shard => shard.Value)];
+            if (!isDue())
+            {
+                return;
+            }
+
+            position = LowestPositionOf(log);
+            (log.RetainedFrom, log.IsConfirmed) = (position > log.RetainedFrom ? position : log.RetainedFrom, false);
         }
 
-        return shards.Select(needed => needed()).Aggregate(LogPosition.Max, LogPosition.Min);
+        await coordinator.ReportReaderPositionAsync(await _node.Task.WaitAsync(ct), log.Channel, position, ct);
+        lock (_gate)
+        {
+            (log.RetainedFrom, log.IsConfirmed) = (position, true);
+        }
+    }
+
+    private LogPosition LowestPositionOf(LogHold log) => catalog.Current.HoldersOf(log.Channel)
+        .Where(h => h.Shard is { } shard ? log.Assigned.Contains(shard) : log.Assigned.Count > 0).Select(h => h.Position)
+        .Concat(log.Open.Values.Select(needed => needed())).Aggregate(LogPosition.Max, LogPosition.Min);
+
+    private sealed record LogHold(PChannel Channel)
+    {
+        public HashSet<VChannel> Assigned { get; } = [];
+
+        public Dictionary<VChannel, Func<LogPosition>> Open { get; } = [];
+
+        /// <summary>The reported position. While the outcome of a report is unknown, the higher of the old and the new one.</summary>
+        public LogPosition RetainedFrom { get; set; } = LogPosition.Max;
+
+        public bool IsConfirmed { get; set; } = true;
     }
 }

@@ -50,13 +50,13 @@ internal sealed class ReplicaReporter(
 
     private async ValueTask<ReplicaState?> StateOfAsync(VChannel shard, MoveReadiness readiness, CancellationToken ct)
     {
-        var runner = shards.Find(shard);
-        if (runner is null && shards.IsClosed(shard) && !await readiness.IsInUseAsync(shard, catalog.Current, ct))
+        if (shards.Of(shard.Collection).TryGetValue(shard, out var runner) && runner is null && !shards.IsActive(catalog.Current, shard)
+            && !await readiness.IsInUseAsync(shard, catalog.Current, ct))
         {
             return ReplicaState.Ready; // Its first read opens it.
         }
 
-        runner ??= shards.Use(shard);
+        runner ??= shards.Open(shard);
         return runner is null ? null
             : await readiness.IsReadyAsync(runner, catalog.Current, ct) ? ReplicaState.Ready
             : runner.PersistentFailure?.Reason == ErrorReason.CapacityExceeded ? ReplicaState.Full

@@ -28,9 +28,7 @@ internal sealed class ShardAssignments
         (_catalog, _parts, _time, _drain) = (catalog, parts, time, new ShardDrain(time));
         _newLog = channel => new LogDispatcher(channel, log, parts.Options.QueuedBytesMax, Runners!.OnWritten);
         Runners = new ShardRunners(
-            (shard, hasMany) =>
-                new(shard, shard.Collection, LogOf(shard.PChannel), catalog, parts, positions, time, logger) { StaysCold = hasMany },
-            catalog, parts);
+            (shard, reason) => new(shard, reason, LogOf(shard.PChannel), catalog, parts, positions, time, logger), catalog, parts, positions);
     }
 
     public ShardRunners Runners { get; }
@@ -44,21 +42,11 @@ internal sealed class ShardAssignments
         using var watcher = _catalog.Watch();
         try
         {
-            for (var checkedAt = _time.GetTimestamp(); ;)
+            while (true)
             {
                 var (view, changed) = watcher.Take();
                 Reconcile(view, changed, node);
-                var (options, sinceCheck) = (_parts.Options, _time.GetElapsedTime(checkedAt));
-                if (sinceCheck >= options.ShardCheckInterval)
-                {
-                    Runners.CloseIdle(_parts.Memory.Pressure > 0 ? options.ShardCheckInterval : options.ShardIdleTimeout);
-                    (checkedAt, sinceCheck) = (_time.GetTimestamp(), TimeSpan.Zero);
-                }
-
-                // A timer rounds less than a millisecond to zero.
-                var delay = _drain.IsActive ? ShardDrain.Interval
-                    : Runners.HasMany ? options.ShardCheckInterval - sinceCheck + TimeSpan.FromMilliseconds(1)
-                    : Timeout.InfiniteTimeSpan;
+                var delay = _drain.IsActive ? ShardDrain.Interval : Timeout.InfiniteTimeSpan;
                 using var wait = CancellationTokenSource.CreateLinkedTokenSource(ct);
                 var first =
                     await Task.WhenAny(_catalog.ChangedAsync(view.Revision, wait.Token).AsTask(), Task.Delay(delay, _time, wait.Token));
@@ -109,7 +97,7 @@ internal sealed class ShardAssignments
         _drain.Update(shards.Select(Runners.Find).OfType<ShardRunner>(), view, node);
         var logs = shards.Select(shard => shard.PChannel).Distinct().Select(LogOf).ToList();
         logs.ForEach(log => log.Pause());
-        Runners.Reconcile(view, changed.Select(id => (id, Wanted(view.FindCollection(id)))));
+        Runners.Reconcile(view, [.. changed.Select(id => (id, Wanted(view.FindCollection(id))))]);
         logs.ForEach(log => log.Resume());
         SetReconciled(view);
 

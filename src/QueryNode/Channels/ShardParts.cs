@@ -62,6 +62,9 @@ internal sealed class ShardParts
     /// <summary>Limits the concurrent background loads of all shards. Its unit is one load, not one byte.</summary>
     public MemoryQuota Loads { get; }
 
-    /// <summary>Pulsed when a shard replaces or removes a segment, or fails to load a cold one.</summary>
+    /// <summary>Pulsed when a shard replaces or removes a segment, or fails to load a cold one, and when a cold read ends.</summary>
     public AsyncSignal ResidencyChanged { get; } = new();
+
+    /// <summary>Wakes the <see cref="Reclaimer"/>.</summary>
+    public AsyncSignal SpaceNeeded { get; } = new();
 }

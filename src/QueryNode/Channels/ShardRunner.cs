@@ -23,20 +23,38 @@ internal enum ShardPhase
     Ready,
 }
 
+internal enum OpenReason
+{
+    /// <summary>The shard is newly assigned, and loads its local segments before it is ready.</summary>
+    Preload,
+
+    /// <summary>The shard is newly assigned, and has unflushed data or is to be prewarmed.</summary>
+    Assignment,
+
+    /// <summary>The shard was closed, so clients already see it as loaded.</summary>
+    Use,
+}
+
 /// <summary>
 /// Keeps one vchannel loaded. It loads the target (the flushed segments in the catalog), then replays the log from the checkpoint while it
 /// watches the catalog. After any failure it reloads the shard, with backoff. In the meantime, reads fail rather than return partial
 /// results.
 /// </summary>
 internal sealed class ShardRunner(
-    VChannel channel, CollectionId collection, LogDispatcher log, CatalogView catalog, ShardParts parts, ReaderPositions positions,
+    VChannel channel, OpenReason openReason, LogDispatcher log, CatalogView catalog, ShardParts parts, ReaderPositions positions,
     TimeProvider time, ILogger logger)
 {
+    /// <summary>Deletes may exceed the growing quota by this share, so that they do not stop the reads that find more (Q15).</summary>
+    private const double DeleteReserve = 1.0 / 8;
+
+    /// <summary>A shard with at most this share of the quota has a reserve too, so that a bulk load does not stop it (Q17).</summary>
+    private const double LightShare = 1.0 / 256, LightReserve = DeleteReserve / 2;
+
     /// <summary>A memory shortage counts as a persistent failure once the shard has been failing for this long.</summary>
     private static readonly TimeSpan s_capacityWait = TimeSpan.FromSeconds(10);
 
     private readonly Lock _useGate = new();
-    private TimeSpan _usedAt = parts.Eviction.Now;
+    private int _holds;
     private bool _isClosing;
     private volatile ShardFeed? _feed;
 
@@ -53,10 +71,12 @@ internal sealed class ShardRunner(
 
     public VChannel Channel => channel;
 
-    public CollectionId Collection => collection;
+    public CollectionId Collection => channel.Collection;
 
-    /// <summary>Whether flushed segments are loaded only when they are read, even from a local disk.</summary>
-    public bool StaysCold { get; init; }
+    public OpenReason OpenReason => openReason;
+
+    /// <summary>When the shard was last read or written, on the clock of <see cref="EvictionPolicy"/>.</summary>
+    public TimeSpan UsedAt { get; private set; } = parts.Eviction.Now;
 
     /// <summary>When the shard last became ready.</summary>
     public long ReadySince { get; private set; }
@@ -107,24 +127,34 @@ internal sealed class ShardRunner(
         _ => _segmentsTotal == 0 ? 0 : 50 * Volatile.Read(ref _segmentsLoaded) / _segmentsTotal,
     };
 
-    /// <summary>Keeps the shard open for a read or a write. False if it has already been chosen to close.</summary>
-    public bool TryUse()
+    /// <summary>Whether the shard could close: it is flushed, and no read, load or move needs it.</summary>
+    public bool IsIdle => _holds == 0 && Ready is { } shard && parts.Eviction.CanClose(shard) && !IsFailing && !_lazyLoader!.IsLoading
+        && !catalog.Current.ReplicasOf(channel).Any(r => r.State == ReplicaState.Loading);
+
+    /// <summary>Keeps the shard open until <see cref="Release"/> (Q18). False if it is already closing.</summary>
+    public bool TryHold()
     {
         lock (_useGate)
         {
-            _usedAt = parts.Eviction.Now;
+            (_holds, WasRead) = (_holds + 1, true);
             return !_isClosing;
         }
     }
 
-    /// <summary>Whether the shard is unused and everything that it holds is in files. If so, the caller must stop it.</summary>
-    public bool TryClose(TimeSpan idleTime)
+    public void Release()
     {
         lock (_useGate)
         {
-            return _isClosing = parts.Eviction.Now - _usedAt >= idleTime && !IsFailing
-                && Ready is { Snapshot.Growing.IsEmpty: true, Buffered.IsEmpty: true } && Prewarm is not { Percent: < 100, Failure: null }
-                && !parts.Eviction.IsPinned(catalog.Current.FindCollection(collection));
+            (_holds, UsedAt) = (_holds - 1, parts.Eviction.Now);
+        }
+    }
+
+    /// <summary>If this returns true, the caller must stop the runner.</summary>
+    public bool TryClose()
+    {
+        lock (_useGate)
+        {
+            return _isClosing = IsIdle;
         }
     }
 
@@ -198,44 +228,16 @@ internal sealed class ShardRunner(
         from = view.CheckpointOf(channel)?.Position ?? from;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var publisher = new SegmentPublisher(shard, catalog, parts, logger);
-        var lazy = _lazyLoader = new LazyLoader(shard, collection, catalog, publisher, parts, time, logger);
-        var handoff = _handoff = new SegmentHandoff(channel, collection, shard, lazy, publisher, parts, time, logger);
+        var preloads = openReason == OpenReason.Preload;
+        var lazy = _lazyLoader = new LazyLoader(shard, Collection, catalog, publisher, parts, time, logger) { Preloads = preloads };
+        var handoff = _handoff = new SegmentHandoff(channel, Collection, shard, lazy, publisher, parts, time, logger);
         var damaged = await handoff.LoadTargetAsync(
-            view, StaysCold, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
+            view, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
         shard.SetInitialCheckpoint(from, damaged.Segments.Select(d => d.Record.Id).ToHashSet());
         if (!damaged.IsNone)
         {
-            if (damaged.IsStale(catalog.Current, channel, collection))
-            {
-                throw MiniMilvusException.Unavailable(
-                    $"{channel}: segment files disappeared during loading: {damaged.Problem.Message}", damaged.Problem);
-            }
-
             from = LogPosition.Min(from, damaged.Start);
-            if (PersistentFailure is null || damaged.AwaitsRebuild(catalog.Current)) // A lost file must not hold back the shared log.
-            {
-                start = from;
-                await positions.SetAsync(channel, () => start, isRetry: true, ct);
-            }
-
-            foreach (var segment in damaged.Segments)
-            {
-                // Report only after registering the position, so that the log retains the rows needed to rebuild the files.
-                await parts.Damage.ReportAsync(segment.Record, ct);
-            }
-
-            foreach (var deletes in damaged.Deletes)
-            {
-                Log.DeletesDamaged(logger, channel, deletes.Record.Path, deletes.Record.From, deletes.Problem.Message);
-            }
-
-            await parts.Damage.ReportAsync(damaged.Deletes, ct);
-            if (damaged.IsInherited)
-            {
-                throw MiniMilvusException.Corrupted($"{damaged.Name} is damaged ({damaged.Problem.Message}); a fork cannot load "
-                    + $"until the collection that wrote its shared files has rebuilt them; if it cannot, {ShardStatus.RepairAdvice}",
-                    damaged.Problem); // F6
-            }
+            start = await ReportDamageAsync(damaged, from, ct) ? from : start;
         }
 
         if (from != feed.From)
@@ -272,6 +274,36 @@ internal sealed class ShardRunner(
         LogPosition Needed() => LogPosition.Min(feed.Needed, handoff.NeedsLogFrom(catalog.Current)) is var position && position > start
             ? position
             : start;
+    }
+
+    /// <summary>Has damaged files rebuilt. Throws if replaying the log cannot replace them meanwhile.</summary>
+    /// <returns>Whether the log is now retained from <paramref name="from"/>.</returns>
+    private async Task<bool> ReportDamageAsync(TargetDamage damaged, LogPosition from, CancellationToken ct)
+    {
+        if (damaged.IsStale(catalog.Current, channel, Collection))
+        {
+            throw MiniMilvusException.Unavailable(
+                $"{channel}: segment files disappeared during loading: {damaged.Problem.Message}", damaged.Problem);
+        }
+
+        var holdsLog = PersistentFailure is null || damaged.AwaitsRebuild(catalog.Current); // A lost file must not hold back the log.
+        await (holdsLog ? positions.SetAsync(channel, () => from, isRetry: true, ct) : default);
+        foreach (var segment in damaged.Segments)
+        {
+            // Report only after registering the position, so that the log retains the rows needed to rebuild the files.
+            await parts.Damage.ReportAsync(segment.Record, ct);
+        }
+
+        foreach (var deletes in damaged.Deletes)
+        {
+            Log.DeletesDamaged(logger, channel, deletes.Record.Path, deletes.Record.From, deletes.Problem.Message);
+        }
+
+        await parts.Damage.ReportAsync(damaged.Deletes, ct);
+        return !damaged.IsInherited ? holdsLog
+            : throw MiniMilvusException.Corrupted($"{damaged.Name} is damaged ({damaged.Problem.Message}); a fork cannot load "
+                + $"until the collection that wrote its shared files has rebuilt them; if it cannot, {ShardStatus.RepairAdvice}",
+                damaged.Problem); // F6
     }
 
     private async Task TailAsync(LoadedShard shard, ShardFeed feed, TargetDamage damaged, CancellationToken ct)
@@ -324,11 +356,11 @@ internal sealed class ShardRunner(
 
     private async ValueTask ApplyAsync(LoadedShard shard, LogMessage message, CancellationToken ct)
     {
-        TryUse();
+        UsedAt = parts.Eviction.Now;
         var bytes = shard.BytesOf(message);
         if (bytes == 0 && message.Body is InsertBody skipped)
         {
-            catalog.Current.FindSegment(collection, skipped.Segment)?.RequireContains(message);
+            catalog.Current.FindSegment(Collection, skipped.Segment)?.RequireContains(message);
         }
 
         while (parts.Unflushed.MustWait(channel, bytes))
@@ -336,12 +368,10 @@ internal sealed class ShardRunner(
             await Task.Delay(parts.Options.RetryDelay, time, ct);
         }
 
-        // Deletes may exceed the quota by an eighth, so that they do not stop the reads that find further rows to delete (Q15). A shard
-        // that holds almost none of it may use half of that reserve, so that another collection's bulk load does not stop it (Q17).
         var (excess, quota) = (parts.Growing.Used + bytes - parts.Growing.BytesMax, parts.Growing.BytesMax);
         var usesReserve = message.Body is DeleteBody
-            ? excess <= quota / 8
-            : excess > 0 && excess <= quota / 16 && bytes + shard.Snapshot.Growing.Sum(g => g.Bytes) <= quota / 256;
+            ? excess <= quota * DeleteReserve
+            : excess > 0 && excess <= quota * LightReserve && bytes + shard.Snapshot.Growing.Sum(g => g.Bytes) <= quota * LightShare;
         var reserved = bytes == 0 || usesReserve ? parts.Growing.Charge(bytes) : parts.Growing.TryReserve(bytes);
         if (reserved is null)
         {
@@ -368,8 +398,8 @@ internal sealed class ShardRunner(
         shard.Close(reason);
     }
 
-    private CollectionRecord Record => catalog.Current.FindCollection(collection)
-        ?? throw MiniMilvusException.NotFound(ErrorReason.CollectionNotFound, $"collection not found: {collection} was dropped");
+    private CollectionRecord Record => catalog.Current.FindCollection(Collection)
+        ?? throw MiniMilvusException.NotFound(ErrorReason.CollectionNotFound, $"collection not found: {Collection} was dropped");
 
     private CollectionSchema Schema() => Record.Schema;
 

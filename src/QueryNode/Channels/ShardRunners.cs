@@ -9,11 +9,11 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// The shards that are assigned to this node, and a runner for each one that is <i>open</i>. A node with few shards keeps all of them
-/// open. Otherwise a shard opens when it is read or written, and closes when it is idle and flushed. A closed shard has no state here.
+/// The shards that are assigned to this node, and a runner for each one that is <i>open</i>. A shard opens at the latest when it is read
+/// or written, and stays open until the <see cref="Reclaimer"/> closes it. A closed shard has no state, and counts as loaded (Q18).
 /// </summary>
-/// <param name="create">Its last argument tells whether the node has many shards.</param>
-internal sealed class ShardRunners(Func<VChannel, bool, ShardRunner> create, CatalogView catalog, ShardParts parts)
+internal sealed class ShardRunners(
+    Func<VChannel, OpenReason, ShardRunner> create, CatalogView catalog, ShardParts parts, ReaderPositions positions)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<CollectionId, ImmutableArray<VChannel>> _assigned = [];
@@ -21,26 +21,32 @@ internal sealed class ShardRunners(Func<VChannel, bool, ShardRunner> create, Cat
 
     /// <summary>A new runner first waits for the old one of its shard to exit.</summary>
     private readonly Dictionary<VChannel, Task> _stopping = [];
-    private int _count;
 
     /// <summary>The runners of the open shards.</summary>
     public IEnumerable<ShardRunner> All => _open.Select(open => open.Value.Runner);
 
-    public bool HasMany => _count > parts.Options.ShardsKeptOpen;
+    public int OpenCount => _open.Count;
 
     public ShardRunner? Find(VChannel shard) => _open.GetValueOrDefault(shard)?.Runner;
 
-    /// <summary>Whether the shard is assigned to this node and waits for its first use.</summary>
-    public bool IsClosed(VChannel shard)
+    /// <summary>The collection's shards on this node, with their runners. A closed shard has null.</summary>
+    public Dictionary<VChannel, ShardRunner?> Of(CollectionId collection)
     {
         lock (_gate)
         {
-            return HasMany && IsAssigned(shard) && Find(shard) is null && !IsActive(catalog.Current, shard);
+            return _assigned.GetValueOrDefault(collection, []).ToDictionary(shard => shard, Find);
         }
     }
 
     /// <summary>Returns the shard's runner, and opens the shard if necessary. Null if it is not assigned to this node.</summary>
-    public ShardRunner? Use(VChannel shard) => Find(shard) is { } runner && runner.TryUse() ? runner : Open(shard);
+    public ShardRunner? Open(VChannel shard)
+    {
+        ShardRunner? runner = null;
+        Change(afterwards => runner = _assigned.GetValueOrDefault(shard.Collection, []).Contains(shard)
+            ? Add(shard, OpenReason.Use, afterwards)
+            : null);
+        return runner;
+    }
 
     /// <summary>Opens the shard of a message that is not in files yet, so that the log need not be read again for it.</summary>
     public void OnWritten(LogMessage message)
@@ -51,159 +57,151 @@ internal sealed class ShardRunners(Func<VChannel, bool, ShardRunner> create, Cat
         }
     }
 
+    /// <summary>Whether the shard may have unflushed data or is to be prewarmed. It then opens without waiting for a read.</summary>
+    public bool IsActive(CatalogSnapshot view, VChannel shard) =>
+        (view.CheckpointOf(shard) is { FollowsLog: false } && view.LogCheckpoints.ContainsKey(shard.PChannel))
+        || view.SegmentsOf(shard.Collection).Values.Any(s => s.State == SegmentState.Growing && s.Channel == shard)
+        || parts.Eviction.IsPrewarmed(view.FindCollection(shard.Collection));
+
     /// <summary>Applies the assignments of the collections that have changed.</summary>
-    public void Reconcile(CatalogSnapshot view, IEnumerable<(CollectionId Id, ImmutableArray<VChannel> Shards)> changed)
+    public void Reconcile(CatalogSnapshot view, List<(CollectionId Id, ImmutableArray<VChannel> Shards)> changed) => Change(afterwards =>
     {
-        var (toOpen, toStop) = (new List<VChannel>(), new List<Action>());
-        lock (_gate)
+        var arrived = new HashSet<VChannel>();
+        foreach (var (id, shards) in changed)
         {
-            var hadMany = HasMany;
-            foreach (var (id, shards) in changed)
+            var before = _assigned.Remove(id, out var known) ? known : [];
+            positions.Assign(before, shards);
+            if (!shards.IsEmpty)
             {
-                var (before, record) = (_assigned.GetValueOrDefault(id, []), view.FindCollection(id));
-                _count += shards.Length - before.Length;
-                _assigned.Remove(id);
-                if (!shards.IsEmpty)
-                {
-                    _assigned.Add(id, shards);
-                }
-
-                foreach (var running in before.Select(_open.GetValueOrDefault).OfType<Running>())
-                {
-                    // Growing segments cannot switch indexes, so dropping an index forces a reload. The runner adopts new ones.
-                    var indexes = VectorIndexes(record);
-                    if (!shards.Contains(running.Runner.Channel) || !running.Indexes.IsSubsetOf(indexes))
-                    {
-                        toStop.Add(Remove(running));
-                    }
-
-                    running.Indexes = indexes;
-                }
-
-                toOpen.AddRange(shards);
+                _assigned.Add(id, shards);
             }
 
-            toOpen = HasMany ? toOpen.FindAll(shard => IsActive(view, shard))
-                : hadMany ? [.. _assigned.OrderBy(a => a.Key).SelectMany(a => a.Value)]
-                : toOpen;
+            foreach (var running in before.Select(_open.GetValueOrDefault).OfType<Running>())
+            {
+                // Growing segments cannot switch indexes, so dropping an index forces a reload. The runner adopts new ones.
+                var indexes = VectorIndexes(view.FindCollection(id));
+                if (!shards.Contains(running.Runner.Channel) || !running.Indexes.IsSubsetOf(indexes))
+                {
+                    Remove(running, afterwards);
+                    before = before.Remove(running.Runner.Channel);
+                }
+
+                running.Indexes = indexes;
+            }
+
+            arrived.UnionWith(shards.Except(before));
         }
 
-        toStop.ForEach(stopRunner => stopRunner());
-        toOpen.FindAll(shard => Find(shard) is null).ForEach(shard => Open(shard));
-    }
-
-    /// <summary>Closes the shards that have not been used for this long.</summary>
-    public void CloseIdle(TimeSpan idleTime)
-    {
-        var toStop = new List<Action>();
-        lock (_gate)
+        ChoosePreloads(view, arrived).ForEach(shard => Add(shard, OpenReason.Preload, afterwards));
+        foreach (var shard in changed.SelectMany(c => c.Shards).Where(shard => Find(shard) is null && IsActive(view, shard)))
         {
-            toStop.AddRange(_open.Values.OrderBy(r => r.Runner.Channel.Name, StringComparer.Ordinal) // Sorted for determinism.
-                .Where(r => HasMany && r.Runner.TryClose(idleTime)).Select(Remove));
+            Add(shard, arrived.Contains(shard) ? OpenReason.Assignment : OpenReason.Use, afterwards);
         }
+    });
 
-        foreach (var stopRunner in toStop)
+    /// <summary>Closes the shard if it is still idle.</summary>
+    public void Close(ShardRunner runner) => Change(afterwards =>
+    {
+        if (Find(runner.Channel) == runner && runner.TryClose())
         {
             parts.Metrics.ShardsClosed.Add(1);
-            stopRunner();
+            Remove(_open[runner.Channel], afterwards);
         }
-    }
+    });
 
     /// <summary>Stops all runners and waits for them.</summary>
-    public async Task StopAllAsync()
+    public Task StopAllAsync()
     {
-        List<Action> toStop;
-        Task ended;
-        lock (_gate)
+        var ended = Task.CompletedTask;
+        Change(afterwards =>
         {
             _assigned.Clear();
-            _count = 0;
-            toStop = [.. _open.Values.Select(Remove)];
+            _open.Values.ToList().ForEach(running => Remove(running, afterwards));
             ended = Task.WhenAll(_stopping.Values);
-        }
-
-        toStop.ForEach(stopRunner => stopRunner());
-        await ended;
+        });
+        return ended;
     }
 
     private static ImmutableHashSet<long> VectorIndexes(CollectionRecord? collection) =>
         [.. collection?.Indexes.Where(i => collection.Schema.Find(i.Field)?.IsVector == true).Select(i => i.Id) ?? []];
 
-    /// <summary>
-    /// Whether the shard has unflushed data or is to be prewarmed. After a failover, it then opens before its first read.
-    /// </summary>
-    private bool IsActive(CatalogSnapshot view, VChannel shard) =>
-        (view.CheckpointOf(shard) is { FollowsLog: false } && view.LogCheckpoints.ContainsKey(shard.PChannel))
-        || view.SegmentsOf(shard.Collection).Values.Any(s => s.State == SegmentState.Growing && s.Channel == shard)
-        || (view.FindCollection(shard.Collection) is { Prewarm: { } prewarm } record
-            && (parts.Eviction.IsPinned(record) || parts.Eviction.AgeOf(prewarm) < LazyLoader.PrewarmTtl));
-
-    private bool IsAssigned(VChannel shard) => _assigned.GetValueOrDefault(shard.Collection, []).Contains(shard);
-
-    private ShardRunner? Open(VChannel shard)
+    /// <summary>All new shards if they fit. Otherwise the largest, not counting small segments, which a read loads quickly.</summary>
+    private List<VChannel> ChoosePreloads(CatalogSnapshot view, HashSet<VChannel> arrived)
     {
-        Running running;
-        Task? previous;
+        var costly =
+            from shard in arrived
+            let cost = view.SegmentsOf(shard.Collection).Values
+                .Where(s => s.Channel == shard && s.State == SegmentState.Flushed && (!s.IsSmall || parts.Eviction.LoadsAll))
+                .Sum(EvictionPolicy.CostOf)
+            where cost > 0
+            orderby cost descending
+            select shard;
+        var limit = parts.Options.ShardsKeptOpen;
+        return [.. OpenCount + arrived.Count <= limit ? arrived : parts.Eviction.LoadsAll ? costly : costly.Take(limit)];
+    }
+
+    /// <summary>Runners start and stop outside the lock, because they may continue on the same thread.</summary>
+    private void Change(Action<List<Action>> change)
+    {
+        var afterwards = new List<Action>();
         lock (_gate)
         {
-            if (Find(shard) is var known && (known is not null || !IsAssigned(shard)))
-            {
-                return known;
-            }
-
-            running = new(create(shard, HasMany), new CancellationTokenSource())
-            {
-                Indexes = VectorIndexes(catalog.Current.FindCollection(shard.Collection)),
-            };
-            previous = _stopping.GetValueOrDefault(shard);
-            _open[shard] = running;
+            change(afterwards);
         }
 
-        using (ExecutionContext.SuppressFlow()) // The runner outlives the request that opens it, and that request's deadline and trace.
+        afterwards.ForEach(action => action());
+    }
+
+    private ShardRunner Add(VChannel shard, OpenReason reason, List<Action> afterwards)
+    {
+        if (!_open.TryGetValue(shard, out var running))
         {
-            _ = RunAsync(running, previous);
+            var previous = _stopping.GetValueOrDefault(shard, Task.CompletedTask);
+            var indexes = VectorIndexes(catalog.Current.FindCollection(shard.Collection));
+            running = _open[shard] = new(create(shard, reason)) { Indexes = indexes };
+            afterwards.Add(parts.SpaceNeeded.Pulse);
+            afterwards.Add(() =>
+            {
+                using var detached = ExecutionContext.SuppressFlow(); // The runner outlives the deadline and trace of its first request.
+                _ = RunAsync(running, previous);
+            });
         }
 
         return running.Runner;
     }
 
-    /// <returns>Stops the runner. Call it outside the lock, because the runner may continue on the same thread.</returns>
-    private Action Remove(Running running)
+    private void Remove(Running running, List<Action> afterwards)
     {
         _open.TryRemove(running.Runner.Channel, out _);
         _stopping[running.Runner.Channel] = running.Ended.Task;
-        return () => _ = StopAsync(running);
+        afterwards.Add(running.Stop.Cancel);
     }
 
-    private static async Task RunAsync(Running running, Task? previous)
+    private async Task RunAsync(Running running, Task previous)
     {
         try
         {
-            await (previous ?? Task.CompletedTask);
+            await previous;
             await running.Runner.RunAsync(running.Stop.Token);
         }
         finally
         {
             running.Ended.SetResult();
-        }
-    }
-
-    private async Task StopAsync(Running running)
-    {
-        running.Stop.Cancel();
-        await running.Ended.Task;
-        running.Stop.Dispose();
-        lock (_gate)
-        {
-            if (_stopping.GetValueOrDefault(running.Runner.Channel) == running.Ended.Task)
+            lock (_gate)
             {
-                _stopping.Remove(running.Runner.Channel);
+                if (_stopping.GetValueOrDefault(running.Runner.Channel) == running.Ended.Task)
+                {
+                    _stopping.Remove(running.Runner.Channel);
+                }
             }
         }
     }
 
-    private sealed record Running(ShardRunner Runner, CancellationTokenSource Stop)
+    private sealed record Running(ShardRunner Runner)
     {
+        /// <summary>It has no timer and no link, so it need not be disposed.</summary>
+        public CancellationTokenSource Stop { get; } = new();
+
         public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         /// <summary>The ids of the collection's vector indexes.</summary>

@@ -26,8 +26,13 @@ internal sealed record ColdPart(StoredSegment Stored, ReadOnlyMemory<LoggedDelet
     public bool MayHave(IEnumerable<PrimaryKey>? keys) =>
         keys is null || Stored.Record.Keys is not { } range || keys.Any(k => k.Number >= range.First && k.Number <= range.Last);
 
+    /// <summary>Whether the catalog alone shows that every row of the segment is visible and passes the filter.</summary>
+    public bool IsFullyVisible(ReadView view) => Stored.Files is { Record: var record } files
+        && view.Filter is null && !files.Deletes.Any() && !MayHaveBufferedDeletes()
+        && record.MaxTick <= view.TimestampOf(record.Id) && record.MaxTick < record.RowsUntil && record.MinTick > view.Expired;
+
     /// <summary>False if every buffered delete is older than the segment or outside its key range.</summary>
-    public bool MayHaveBufferedDeletes() => MemoryMarshal.ToEnumerable(Buffered).Any(delete => delete.Tick > Stored.Record.MinTick
+    private bool MayHaveBufferedDeletes() => MemoryMarshal.ToEnumerable(Buffered).Any(delete => delete.Tick > Stored.Record.MinTick
         && (Stored.Record.Keys is not { } range || delete.Keys is not ScalarColumn<long> keys
             || keys.Values.Span.ContainsAnyInRange(range.First, range.Last)));
 }
@@ -54,18 +59,23 @@ internal sealed class ColdRead : ISegmentSource
     private readonly ConcurrentDictionary<SegmentId, (int[] Rows, ImmutableArray<Column> Columns)> _fetched = [];
     private readonly ConcurrentQueue<StoredSegment> _used = [];
     private readonly MemoryQuota _queue;
+    private readonly ShardParts _shared;
+    private readonly List<StoredSegment> _copied;
+    private readonly bool _isUse;
 
     private ColdRead(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> fields, ImmutableArray<FieldId> output,
-        ColdFiles files, ReadServices node)
+        bool isUse, ShardParts shared, ReadServices node)
     {
-        (_collection, _fields, _output, Files, _services, _queue) = (collection, fields, output, files, node, files.NewQueue());
+        (_collection, _fields, _output, _isUse, _shared, _services) = (collection, fields, output, isUse, shared, node);
+        (_queue, _copied) = (Files.NewQueue(), isUse ? [.. FindCopied(view, fields)] : []);
+        _copied.ForEach(stored => Interlocked.Increment(ref stored.Copies));
         var lacking = view.Cold.Where(p => p.Lacks(fields)).ToList();
         Resident = view.Over([.. view.Segments.Except(lacking.Select(p => p.Resident).OfType<Segment>())]);
         Parts = [.. lacking.Where(p => p.Stored.Record.MinTick <= view.At && p.Stored.Record.MaxTick > view.Expired)];
         _lackingOutput = view.Cold.Where(p => p.Lacks(fields) || p.Lacks(output)).ToDictionary(p => p.Stored.Id, p => p.Stored);
     }
 
-    public ColdFiles Files { get; }
+    public ColdFiles Files => _shared.Cold;
 
     /// <summary>The segments that have the searched field and the filter's fields in memory.</summary>
     public ReadView Resident { get; }
@@ -74,11 +84,20 @@ internal sealed class ColdRead : ISegmentSource
     public ImmutableArray<ColdPart> Parts { get; }
 
     /// <returns>Null if everything that the read needs is in memory.</returns>
-    public static ColdRead? Of(ReadView view, CollectionRecord collection, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output,
-        ColdFiles files, ReadServices node)
+    public static ColdRead? Of(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> searched, ImmutableArray<FieldId> output,
+        bool isUse, ShardParts shared, ReadServices node)
     {
         var fields = FilterFields.Of(view.Filter).AddRange(searched);
-        return view.Cold.Any(p => p.Lacks(fields) || p.Lacks(output)) ? new ColdRead(view, collection, fields, output, files, node) : null;
+        return view.Cold.Any(p => p.Lacks(fields) || p.Lacks(output)) ? new(view, collection, fields, output, isUse, shared, node) : null;
+    }
+
+    /// <summary>The cold segments of which a read needs whole columns, because neither their key range nor a cold index suffices.</summary>
+    public static IEnumerable<StoredSegment> FindCopied(ReadView view, ImmutableArray<FieldId> searched)
+    {
+        var keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
+        return view.Cold.Where(p => p.Resident is null && p.MayHave(keys)
+            && !(p.Stored.Record.Indexes.Any(i => i.ColdBytes > 0 && searched.Contains(i.Field)) && p.IsFullyVisible(view)))
+            .Select(p => p.Stored);
     }
 
     public Task VisitAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct) =>
@@ -87,7 +106,7 @@ internal sealed class ColdRead : ISegmentSource
     public async Task<long> CountAsync(
         ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct)
     {
-        var byFullVisibility = Parts.Where(p => p.MayHave(keys)).ToLookup(IsFullyVisible);
+        var byFullVisibility = Parts.Where(p => p.MayHave(keys)).ToLookup(p => p.IsFullyVisible(Resident));
         var rows = byFullVisibility[true].Sum(p => p.Stored.Record.Rows) + await count(Resident, ct);
         await StreamAsync(byFullVisibility[false], async (view, token) => Interlocked.Add(ref rows, await count(view, token)), ct);
         return rows;
@@ -133,11 +152,6 @@ internal sealed class ColdRead : ISegmentSource
             : inMemory(found);
     }
 
-    /// <summary>Whether the catalog alone shows that every row of the segment is visible and passes the filter.</summary>
-    public bool IsFullyVisible(ColdPart part) => part.Stored.Files is { Record: var record } files
-        && Resident.Filter is null && !files.Deletes.Any() && !part.MayHaveBufferedDeletes()
-        && record.MaxTick <= Resident.TimestampOf(record.Id) && record.MaxTick < record.RowsUntil && record.MinTick > Resident.Expired;
-
     public async Task<SegmentReader> OpenAsync(StoredSegment stored, CancellationToken ct)
     {
         _used.Enqueue(stored);
@@ -168,10 +182,13 @@ internal sealed class ColdRead : ISegmentSource
     public void Dispose()
     {
         Resident.Dispose();
-        foreach (var stored in _used)
+        foreach (var stored in _isUse ? _used : [])
         {
             stored.RequestLoad(); // Deferred until the end, so that the downloads do not compete with this read.
         }
+
+        _copied.ForEach(stored => Interlocked.Decrement(ref stored.Copies));
+        _shared.ResidencyChanged.Pulse();
     }
 
     private Task StreamAsync(IEnumerable<ColdPart> parts, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct) =>

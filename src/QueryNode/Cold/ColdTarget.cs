@@ -67,7 +67,7 @@ internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecor
     /// <returns>Null if all rows are visible.</returns>
     private async Task<BitSet?> FindVisibleAsync(CancellationToken ct)
     {
-        if (read.IsFullyVisible(part))
+        if (part.IsFullyVisible(read.Resident))
         {
             return null;
         }

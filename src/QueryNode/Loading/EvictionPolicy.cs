@@ -1,12 +1,22 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
+using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Loading;
 
-/// <summary>Decides which resident segments become cold: the idle ones, and the least recently used when space is needed.</summary>
+// Data leaves memory when its space is needed, lowest value first. Value = bytes to load it again / (idle time + Hysteresis):
+//
+//   segment   files    idle     value
+//   A         800 MB   6 min    2.2 MB/s
+//   B          50 KB   0 s      6.6 KB/s     displaces C but not A; if that frees too little, it is read from its files
+//   C          50 KB   1 min    0.9 KB/s
+//
+// A shard has the value of its resident segments. SealedBudget applies the rule when a segment loads, and Reclaimer at other times.
+
+/// <summary>Decides which segments and shards stay in memory.</summary>
 internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, QueryNodeOptions options, TimeProvider time)
 {
     /// <summary>
@@ -18,9 +28,28 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
     /// <summary>How long a segment without live rows stays resident for reads that began before its last delete.</summary>
     public static readonly TimeSpan EmptyTimeout = TimeSpan.FromSeconds(1);
 
+    /// <summary>The fixed cost of a load, as the bytes that could be read in that time.</summary>
+    private const long LoadBytes = 16 << 10;
+
+    /// <summary>Prewarm requests stay in the catalog. One that pins nothing is ignored when it is older than this.</summary>
+    private static readonly TimeSpan s_prewarmTtl = TimeSpan.FromMinutes(5);
+
     private readonly long _started = time.GetTimestamp();
 
     public TimeSpan Now => time.GetElapsedTime(_started);
+
+    public bool LoadsAll => store.IsLocal && options.SegmentIdleTimeout <= TimeSpan.Zero;
+
+    public bool LoadsNone => !store.IsLocal && options.SegmentIdleTimeout <= TimeSpan.Zero;
+
+    public bool HasSegmentTimeout => options.SegmentIdleTimeout < TimeSpan.MaxValue && !LoadsAll;
+
+    public static long CostOf(SegmentRecord segment) => LoadBytes + segment.Bytes + segment.Indexes.Sum(i => i.Bytes);
+
+    public double ValueOf(Residency copy) => CostOf(copy.Stored.Record)
+        / (Now - (copy.Stored.UsedAt > copy.Since ? copy.Stored.UsedAt : copy.Since) + Hysteresis).TotalSeconds;
+
+    public double ValueOf(ShardRunner shard) => shard.Ready?.Snapshot.Sealed.Sum(s => ValueOf(s.Residency!)) ?? 0;
 
     /// <summary>Marks a read's segments as recently used, except those whose rows were all deleted before the read.</summary>
     public void Touch(ReadView view)
@@ -41,61 +70,64 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
     }
 
     /// <summary>
-    /// Requests a reload of evicted local segments, and returns whether the read should wait for it. Local segments have no cold index, so
-    /// reading one from storage costs as much as loading it. The read does not wait for segments that recently failed to load.
+    /// Requests a load of the cold segments that a read would copy, if waiting for it is cheaper, and returns whether it did. Copying a
+    /// local segment costs as much as loading it. In a bucket, one read at a time makes a copy, because more would starve the load.
     /// </summary>
-    public bool RequestReload(IEnumerable<StoredSegment> cold, TimeSpan readBegan)
+    public bool RequestLoads(IEnumerable<StoredSegment> cold, TimeSpan readBegan)
     {
         var now = Now;
-        var due = store.IsLocal && now - readBegan < options.LoadWait ? cold.Where(s => s.RetryAt <= now).ToList() : [];
+        var due = LoadsNone || now - readBegan >= options.LoadWait ? []
+            : cold.Where(s => s.RetryAt <= now && (store.IsLocal || s.Copies > 0)).ToList();
         due.ForEach(s => s.RequestLoad());
         return due.Count > 0;
     }
-
-    public TimeSpan AgeOf(PrewarmRecord prewarm) => time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(prewarm.At.UnixMilliseconds);
 
     /// <summary>Whether a prewarm request with an unexpired TTL protects the collection from eviction.</summary>
     public bool IsPinned(CollectionRecord? collection) =>
         collection?.Prewarm is { TimeToLive.Ticks: > 0 } prewarm && AgeOf(prewarm) < prewarm.TimeToLive;
 
-    /// <summary>
-    /// Whether the idle timeout has elapsed since the given time. A timeout of zero disables the eviction of local segments.
-    /// </summary>
-    public bool HasExpired(TimeSpan since) =>
-        since <= Now - options.SegmentIdleTimeout && !(store.IsLocal && options.SegmentIdleTimeout <= TimeSpan.Zero);
+    public bool IsPrewarmed(CollectionRecord? collection) =>
+        collection?.Prewarm is { } prewarm && (IsPinned(collection) || AgeOf(prewarm) < s_prewarmTtl);
+
+    /// <summary>Whether the user has set an idle timeout for segments, and it has elapsed since the given time.</summary>
+    public bool HasExpired(TimeSpan since) => HasSegmentTimeout && since <= Now - options.SegmentIdleTimeout;
 
     public bool IsIdle(Residency residency) => IsEmpty(residency)
         ? residency.Stored.UsedAt <= Now - EmptyTimeout
         : HasExpired(residency.Since) && HasExpired(residency.Stored.UsedAt) && CanBeRestored(residency);
 
     /// <summary>
-    /// Whether all rows are deleted. False for a segment that was reloaded for a read at an earlier timestamp, so that it gets the normal
-    /// idle timeout.
+    /// Whether all rows are deleted. False for a segment that was reloaded for a read at an earlier timestamp, so that it is evicted like
+    /// any other.
     /// </summary>
     public static bool IsEmpty(Residency residency) => residency.Stored.EmptyFrom < Timestamp.Max && !residency.WasEmptyAtLoad;
 
-    /// <summary>The segments to evict so that another one fits. Empty if all candidates together would not free enough.</summary>
+    /// <summary>Whether the shard holds nothing that it could not load again from files.</summary>
+    public bool CanClose(LoadedShard shard) => shard is { Snapshot: { Growing.IsEmpty: true } snapshot, Buffered.IsEmpty: true }
+        && snapshot.Sealed.All(s => !LoadsAll && CanBeRestored(s.Residency!))
+        && !IsPrewarmed(catalog.Current.FindCollection(shard.Channel.Collection));
+
+    /// <summary>The segments that another one may displace, in the order of their eviction.</summary>
     /// <param name="isPrewarm">A prewarm also displaces other collections that are in use, unless they were prewarmed later.</param>
-    public List<Residency> FindVictims(IEnumerable<Residency> residents, Residency incoming, long heap, long disk, bool isPrewarm)
-    {
-        var victims = new List<Residency>();
-        foreach (var victim in residents.Where(IsEvictable).OrderBy(r => r.Stored.UsedAt))
-        {
-            if (heap > 0 || (disk > 0 && victim.Disk.Bytes > 0))
-            {
-                victims.Add(victim);
-                (heap, disk) = (heap - victim.Heap.Bytes, disk - victim.Disk.Bytes);
-            }
-        }
-
-        return heap > 0 || disk > 0 ? [] : victims;
-
-        bool IsEvictable(Residency other) => other.IsPublished && CanBeRestored(other) && !IsPinned(CollectionOf(other)) && (isPrewarm
+    public IEnumerable<Residency> FindVictims(IEnumerable<Residency> residents, Residency incoming, bool isPrewarm) =>
+        InEvictionOrder(residents.Where(other => isPrewarm
             ? (CollectionOf(other)?.Prewarm?.At ?? default) < CollectionOf(incoming)?.Prewarm?.At
-            : other.Stored.UsedAt + Hysteresis < incoming.Stored.UsedAt);
+            : other.Stored.UsedAt + Hysteresis < incoming.Stored.UsedAt && !Outweighs(other, CostOf(incoming.Stored.Record))));
 
-        CollectionRecord? CollectionOf(Residency copy) => catalog.Current.FindCollection(copy.Stored.Record.Collection);
-    }
+    /// <summary>The segments that writes may displace. Evicting a mapped one frees little, so it must have been idle for long.</summary>
+    public IEnumerable<Residency> FindVictims(IEnumerable<Residency> residents) =>
+        InEvictionOrder(residents.Where(r => r.Stored.UsedAt + Hysteresis < Now && !Outweighs(r, r.Space.Memory)));
+
+    /// <summary>Whether a resident segment has a higher value than this many bytes that are in use now.</summary>
+    public bool Outweighs(Residency resident, long bytes) => ValueOf(resident) > bytes / Hysteresis.TotalSeconds;
+
+    private IEnumerable<Residency> InEvictionOrder(IEnumerable<Residency> residents) =>
+        residents.Where(r => r.IsPublished && CanBeRestored(r) && !IsPinned(CollectionOf(r))).OrderBy(ValueOf);
+
+    private CollectionRecord? CollectionOf(Residency copy) => catalog.Current.FindCollection(copy.Stored.Record.Collection);
+
+    private TimeSpan AgeOf(PrewarmRecord prewarm) =>
+        time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(prewarm.At.UnixMilliseconds);
 
     /// <summary>
     /// False if a local segment could not be reloaded unchanged. An interim index is not persisted, and the files of a compacted

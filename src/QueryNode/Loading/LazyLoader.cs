@@ -13,19 +13,13 @@ namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>
 /// Moves the stored segments of one shard between cold and resident, in the background. It loads those that were read or prewarmed, and
-/// evicts those that are idle or in a released partition.
+/// evicts those that are empty, timed out or in a released partition.
 /// </summary>
 internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, CatalogView catalog, SegmentPublisher publisher,
     ShardParts parts, TimeProvider time, ILogger logger)
 {
     /// <summary>The maximum number of attempts to prewarm a segment during a temporary memory shortage.</summary>
     private const int PrewarmAttemptsMax = 3;
-
-    /// <summary>
-    /// Prewarm requests stay in the catalog. A node that loads a shard from a bucket ignores a request older than this, unless the
-    /// collection is still pinned.
-    /// </summary>
-    public static readonly TimeSpan PrewarmTtl = TimeSpan.FromMinutes(5);
 
     private readonly PrewarmRecord? _prewarmAtLoad = catalog.Current.FindCollection(collection)?.Prewarm;
     private volatile PrewarmProgress _prewarm = new(At: default, Percent: 100, Failure: null);
@@ -34,6 +28,12 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     public AsyncSignal Changed { get; } = new();
 
     public PrewarmProgress Prewarm => _prewarm;
+
+    /// <summary>Whether the shard loads its local segments when it opens. Otherwise they are loaded when they are read.</summary>
+    public bool Preloads { get; init; }
+
+    /// <summary>Whether segments are being loaded, which keeps the shard open.</summary>
+    public bool IsLoading { get => field || IsPrewarming; private set; }
 
     private bool IsPrewarming => _prewarm is { Percent: < 100, Failure: null };
 
@@ -51,14 +51,16 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
             {
                 if (EvictAndPlanLoads(record) is [_, ..] due)
                 {
+                    IsLoading = true;
                     await Concurrently.ForEachAsync(due, due.Count, (stored, token) => PromoteAsync(stored, record, token), ct);
                     continue;
                 }
 
-                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || Eviction.IsPinned(record)
+                IsLoading = false;
+                var hasEmpty = shard.Snapshot.Sealed.Any(s => EvictionPolicy.IsEmpty(s.Residency!));
+                if (hasEmpty || (Eviction.HasSegmentTimeout && !shard.Snapshot.Sealed.IsEmpty) || IsPrewarming || Eviction.IsPinned(record)
                     || shard.Snapshot.Cold.Any(s => s.HasFailedToLoad)) // Otherwise no timer is needed.
                 {
-                    var hasEmpty = shard.Snapshot.Sealed.Any(s => EvictionPolicy.IsEmpty(s.Residency!));
                     timer.Change(hasEmpty ? EvictionPolicy.EmptyTimeout : EvictionPolicy.Hysteresis, Timeout.InfiniteTimeSpan);
                 }
             }
@@ -72,7 +74,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     {
         try
         {
-            return IsReleased(stored, record) || (!parts.Store.IsLocal && parts.Options.SegmentIdleTimeout <= TimeSpan.Zero)
+            return IsReleased(stored, record) || Eviction.LoadsNone
                 ? null
                 : await parts.Loader.LoadAsync(stored, SkippedFieldsOf(record), IsPrewarming || Eviction.IsPinned(record), ct);
         }
@@ -116,8 +118,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         var now = Eviction.Now;
         if (record.Prewarm is { } prewarm && prewarm.At != _prewarm.At)
         {
-            var isCurrent = prewarm != _prewarmAtLoad || Eviction.IsPinned(record) || Eviction.AgeOf(prewarm) < PrewarmTtl
-                || parts.Store.IsLocal;
+            var isCurrent = prewarm != _prewarmAtLoad || Eviction.IsPrewarmed(record) || (Preloads && parts.Store.IsLocal);
             _prewarm = new PrewarmProgress(prewarm.At, 0, isCurrent ? null : $"{shard.Channel} has been reloaded; prewarm it again");
             shard.Snapshot.Cold.ToList().ForEach(s => (s.RetryAt, s.Shortages) = (now, 0));
         }

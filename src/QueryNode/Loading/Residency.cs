@@ -10,7 +10,16 @@ using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.QueryNode.Loading;
 
-/// <summary>The heap and cache space reserved for one resident copy of a stored segment. It is disposed with that copy.</summary>
+/// <summary>An amount of each kind of space: bytes of memory, bytes of the disk cache, and mapped files.</summary>
+internal readonly record struct Space(long Memory, long Disk, long Mappings)
+{
+    /// <summary>What remains of this need once the other amount is available.</summary>
+    public Space Less(Space free) => new(Less(Memory, free.Memory), Less(Disk, free.Disk), Less(Mappings, free.Mappings));
+
+    private static long Less(long needed, long free) => needed == 0 ? 0 : Math.Max(0, needed - free);
+}
+
+/// <summary>The space reserved for one resident copy of a stored segment. It is disposed with that copy.</summary>
 internal sealed class Residency(SealedBudget budget, StoredSegment stored, ImmutableArray<FieldId> skipped, bool isMapped) : IDisposable
 {
     public StoredSegment Stored => stored;
@@ -29,6 +38,13 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
     public Reservation Codes { get; } = budget.Codes.Charge();
 
     public Reservation Disk { get; } = budget.Disk.Charge();
+
+    public Reservation Mappings { get; } = budget.Mappings.Charge();
+
+    public long PostingBytes => Segment?.Postings.Fields.Sum(f => f.Bytes) ?? 0;
+
+    /// <summary>What an eviction frees.</summary>
+    public Space Space => new(Heap.Bytes + PostingBytes, Disk.Bytes, Mappings.Bytes);
 
     /// <summary>Null until the rows are loaded.</summary>
     public SealedSegment? Segment { get; set; }
@@ -60,6 +76,7 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
         Heap.Dispose();
         Codes.Dispose();
         Disk.Dispose();
+        Mappings.Dispose();
         budget.Remove(this);
     }
 }

@@ -6,8 +6,8 @@ using MiniMilvus.Core.Memory;
 namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>
-/// Accounts for the heap and the disk cache that the resident segments of a node use. Space is reserved before a file is read (Q8). If
-/// there is too little, it evicts other segments and drops inverted indexes that were built in memory.
+/// Accounts for the <see cref="Space"/> that the resident segments of a node use. It is reserved before a file is read (Q8). If there is
+/// too little, this evicts other segments and drops inverted indexes that were built in memory.
 /// </summary>
 internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, MemoryBudget memory, QueryNodeOptions options)
 {
@@ -29,12 +29,17 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
 
     public MemoryQuota Disk { get; } = new(long.MaxValue);
 
+    public MemoryQuota Mappings { get; } = new(long.MaxValue);
+
     /// <summary>
     /// The memory limit for resident segments. With a bucket, a quarter of the memory (and of the disk cache) is set aside for cold reads.
     /// </summary>
     public long BytesMax => store.IsLocal ? options.SealedBytesMax : options.SealedBytesMax / 4 * 3;
 
     public long Used => Heap.Used + Postings.Used;
+
+    /// <summary>How full the budget of automatic filter indexes is, which is a quarter of the limit: 0 = empty, 1 = full.</summary>
+    public double IndexFullness => 4.0 * Postings.Used / BytesMax;
 
     public ImmutableList<Residency> Residents => _residents;
 
@@ -49,22 +54,18 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
     public void Remove(Residency residency) => ImmutableInterlocked.Update(ref _residents, all => all.Remove(residency));
 
     /// <summary>Extends a reservation, or throws if there is no space. Call <see cref="Settle"/> when the load has ended.</summary>
-    public async Task ReserveAsync(Residency residency, long heap, long disk, bool isPrewarm, CancellationToken ct)
+    public async Task ReserveAsync(Residency residency, Space needed, bool isPrewarm, CancellationToken ct)
     {
         while (true)
         {
             var loadFinished = _loadFinished.Next;
             lock (_reservationGate)
             {
-                if (HeapDeficit() > 0 || DiskDeficit() > 0)
+                if (TryMakeSpace(residency, needed, isPrewarm))
                 {
-                    eviction.FindVictims(_residents, residency, HeapDeficit(), DiskDeficit(), isPrewarm).ForEach(v => v.Shard!.Evict(v));
-                }
-
-                if (HeapDeficit() <= 0 && DiskDeficit() <= 0)
-                {
-                    residency.Heap.Add(heap);
-                    residency.Disk.Add(disk);
+                    residency.Heap.Add(needed.Memory);
+                    residency.Disk.Add(needed.Disk);
+                    residency.Mappings.Add(needed.Mappings);
                     _loading.Add(residency);
                     TrimPostings();
                     return;
@@ -73,15 +74,13 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
                 if (!store.IsLocal || _loading.Count == 0)
                 {
                     throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded, $"segment {residency.Stored.Id}: "
-                        + $"not enough space to load it; it needs {heap} bytes of memory, with {Used} of {BytesMax} in use");
+                        + $"not enough space to load it; it needs {needed.Memory} bytes of memory, with {Used} of {BytesMax} in use, "
+                        + $"and {needed.Mappings} mappings, with {Mappings.Used} of {options.MappingsMax} in use");
                 }
             }
 
             await loadFinished.WaitAsync(ct); // A local load in progress may need less than it reserved.
         }
-
-        long HeapDeficit() => heap == 0 ? 0 : Heap.Used + heap - BytesMax;
-        long DiskDeficit() => disk == 0 ? 0 : Disk.Used + disk - (store.MappedBytesMax / 4 * 3);
     }
 
     /// <summary>
@@ -93,6 +92,7 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
         lock (_reservationGate)
         {
             residency.Heap.Resize(Math.Max(residency.Segment?.MemoryBytes ?? 0, store.IsLocal ? 0 : residency.Heap.Bytes));
+            residency.Mappings.Resize(Math.Max(residency.Segment?.Mappings ?? 0, residency.Pins.Count));
             _loading.Remove(residency);
         }
 
@@ -112,10 +112,42 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
         }
     }
 
+    /// <summary>Evicts segments only if that makes the incoming one fit.</summary>
+    private bool TryMakeSpace(Residency incoming, Space needed, bool isPrewarm)
+    {
+        if (Missing(Used) == default)
+        {
+            return true;
+        }
+
+        var (missing, victims) = (Missing(Used), new List<Residency>());
+        foreach (var victim in eviction.FindVictims(_residents, incoming, isPrewarm).Where(v => missing.Less(v.Space) != missing))
+        {
+            victims.Add(victim);
+            missing = missing.Less(victim.Space);
+        }
+
+        // Rows also take the place of inverted indexes, except those of another collection's more valuable segments.
+        var record = incoming.Stored.Record;
+        var trimmable = missing.Memory == 0 ? 0 : _residents.Except(victims).Where(r => isPrewarm
+            || r.Stored.Record.Collection == record.Collection || !eviction.Outweighs(r, EvictionPolicy.CostOf(record)))
+            .Sum(r => r.PostingBytes);
+        if (missing.Less(new(trimmable, 0, 0)) != default)
+        {
+            return false;
+        }
+
+        victims.ForEach(v => v.Shard!.Evict(v));
+        return Missing(Heap.Used) == default; // A running read may still hold a victim.
+
+        Space Missing(long usedBytes) =>
+            needed.Less(new(BytesMax - usedBytes, (store.MappedBytesMax / 4 * 3) - Disk.Used, options.MappingsMax - Mappings.Used));
+    }
+
     /// <summary>Drops as few inverted indexes as necessary. They are rebuilt when there is space again.</summary>
     private void TrimPostings()
     {
-        foreach (var resident in _residents.TakeWhile(_ => Used > BytesMax))
+        foreach (var resident in Used > BytesMax ? _residents.OrderBy(eviction.ValueOf).TakeWhile(_ => Used > BytesMax) : [])
         {
             resident.Segment?.Postings.Clear();
         }

@@ -163,7 +163,8 @@ internal sealed class SegmentLoader(
     {
         var cached = residency.IsMapped && !store.IsLocal ? files : [];
         heap += files.Where(f => f.IsMappable && !residency.IsMapped).Sum(f => f.Bytes);
-        await budget.ReserveAsync(residency, heap, cached.Sum(f => f.Bytes), isPrewarm, ct);
+        var mappings = files.Count(f => f.IsMappable && residency.IsMapped);
+        await budget.ReserveAsync(residency, new Space(heap, cached.Sum(f => f.Bytes), mappings), isPrewarm, ct);
         if ((await Task.WhenAll(cached.Select(f => TryCacheAsync(residency, f, ct)))).Contains(false))
         {
             throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded, $"segment {residency.Stored.Id}: the disk cache is full");

@@ -26,6 +26,9 @@ internal sealed record DamagedIndex(SegmentIndexRecord File, string Problem);
 /// </summary>
 internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> replaced, AsyncSignal loaderSignal)
 {
+    /// <summary>The number of running reads that make a private copy of its columns.</summary>
+    internal int Copies;
+
     private volatile StoredFiles _files = files;
 
     public StoredFiles Files { get => _files; set => _files = value; }

@@ -79,8 +79,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
     public virtual bool IsStored(Segment segment) => false;
 
     /// <summary>Builds the block that follows the given ones. It consumes at least one row, and stops early if the block is full.</summary>
-    /// <returns>Null to abandon the index.</returns>
-    protected abstract Block? Build(Block[] before, IEnumerable<Cell> rows);
+    protected abstract Block Build(Block[] before, IEnumerable<Cell> rows);
 
     /// <summary>Builds one block from consecutive blocks, or from their rows.</summary>
     protected abstract Block Merge(Block[] blocks, IEnumerable<Cell> rows);
@@ -93,13 +92,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
             return blocks;
         }
 
-        if (Build(blocks, Read(segment, first, first + Math.Min(segment.Rows - first, rowsPerStep), ct)) is not { } next)
-        {
-            Abandon();
-            return blocks;
-        }
-
-        blocks = [.. blocks, next];
+        blocks = [.. blocks, Build(blocks, Read(segment, first, first + Math.Min(segment.Rows - first, rowsPerStep), ct))];
         while (blocks.Length >= MergeFactor && blocks[^MergeFactor..] is var last && ShouldMerge(last))
         {
             blocks = [.. blocks[..^MergeFactor], Merge(last, Read(segment, last[0].FirstRow, EndOf(last), ct))];

@@ -7,14 +7,14 @@ using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.QueryNode.Postings;
 
-/// <param name="MayGrow">For an index that was created on first use, whether there is memory for it. Null for a declared index.</param>
-internal readonly record struct ValueIndex(IndexedValue Key, Func<bool>? MayGrow);
+/// <param name="Fullness">For an index that was created on first use, how full its budget is. Null for a declared index.</param>
+internal readonly record struct ValueIndex(IndexedValue Key, Func<double>? Fullness);
 
 /// <summary>
 /// Selects the fields and JSON paths that a shard indexes by value: those that the collection declares, and those that filters have used
 /// recently. Not thread-safe.
 /// </summary>
-internal sealed class ValueIndexes(Func<bool> mayGrow)
+internal sealed class ValueIndexes(Func<double> fullness)
 {
     /// <summary>Only an index that is unused for this long gives way to another, so many keys cannot cause endless rebuilds.</summary>
     public static readonly TimeSpan IdleMin = TimeSpan.FromMinutes(1);
@@ -26,7 +26,7 @@ internal sealed class ValueIndexes(Func<bool> mayGrow)
     public ImmutableArray<ValueIndex> All =>
     [
         .. Declared.Select(key => new ValueIndex(key, null)),
-        .. _used.Select(use => use.Key).Except(Declared).Select(key => new ValueIndex(key, mayGrow)),
+        .. _used.Select(use => use.Key).Except(Declared).Select(key => new ValueIndex(key, fullness)),
     ];
 
     /// <summary>Records the keys of a filter, and returns whether <see cref="All"/> may have changed.</summary>
@@ -46,7 +46,7 @@ internal sealed class ValueIndexes(Func<bool> mayGrow)
             }
         }
 
-        var isFull = _used.Count == ColumnPredicate.KeysMax || !mayGrow();
+        var isFull = _used.Count == ColumnPredicate.KeysMax || fullness() >= 1;
         return (isFull && _used.RemoveAll(use => now - use.UsedAt >= IdleMin) > 0) || hasChanged;
     }
 

@@ -109,6 +109,8 @@ internal sealed class SealedSegment : Segment
     /// <summary>The bytes of rows and indexes, excluding mapped files and the interim index.</summary>
     public long MemoryBytes { get; private set; }
 
+    public int Mappings => _views.Concat(_indexes.Values.Concat(_replacedIndexes).Select(i => i.View)).Count(v => v?.IsMapped == true);
+
     public override long Bytes => DataBytes + _indexes.Values.Sum(i => i.Bytes);
 
     public override bool TryAcquire() => _references.TryAcquire();

@@ -55,12 +55,10 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             : _applied.Item1;
 
     /// <summary>
-    /// Publishes all flushed segments. Local segments are loaded, while segments in a bucket stay cold. Damaged or missing files are
-    /// skipped and returned, so that the caller can recover their contents from the log. Any other error fails the whole load.
+    /// Publishes all flushed segments. A preload loads the local ones, and all others stay cold. Damaged or missing files are skipped and
+    /// returned, so that the caller can recover their contents from the log. Any other error fails the whole load.
     /// </summary>
-    /// <param name="staysCold">Leaves local segments cold too, unless they are suspected of damage.</param>
-    public async Task<TargetDamage> LoadTargetAsync(
-        CatalogSnapshot view, bool staysCold, Action<int> total, Action loaded, CancellationToken ct)
+    public async Task<TargetDamage> LoadTargetAsync(CatalogSnapshot view, Action<int> total, Action loaded, CancellationToken ct)
     {
         if (view.FindCollection(collection) is not { } record)
         {
@@ -70,7 +68,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         shard.IndexValues(ValueIndexes.Of(record));
         var wanted = Flushed(view, record).OrderBy(s => s.Id.Value).ToList();
         total(wanted.Count);
-        var toVerify = wanted.FindAll(s => (parts.Store.IsLocal && !staysCold) || parts.Damage.IsSuspect(s));
+        var toVerify = wanted.FindAll(s => (parts.Store.IsLocal && lazy.Preloads) || parts.Damage.IsSuspect(s));
         _damagedDeletes = await parts.Damage.FindAsync(
             view.DeleteFilesOf(channel).Values.Where(f => toVerify.Exists(s => CompactionPlanner.Concerns(f, s))), ct);
         var (lineage, filesOf) = (LineageOf(view), FilesIn(view));
@@ -82,7 +80,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
                 try
                 {
                     var stored = NewStored(filesOf(next), lineage);
-                    if (staysCold && !parts.Damage.IsSuspect(next))
+                    if (!lazy.Preloads && !parts.Damage.IsSuspect(next))
                     {
                         shard.PublishCold(stored);
                     }

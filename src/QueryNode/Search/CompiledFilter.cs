@@ -6,10 +6,12 @@ using MiniMilvus.Index.Filters;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>The filter of a read, parsed and compiled. It holds no state of the read, so reads can share it.</summary>
-internal sealed record CompiledFilter(FilterExpression Expression, ColumnPredicate Predicate)
+/// <param name="OnScanned">Receives the number of rows that were tested without an index.</param>
+internal sealed record CompiledFilter(FilterExpression Expression, ColumnPredicate Predicate, Action<long>? OnScanned)
 {
     /// <summary>Null if the text is blank.</summary>
-    public static CompiledFilter? Of(string text, CollectionSchema schema) => FilterExpression.ParseWritten(text, schema) is { } parsed
-        ? new CompiledFilter(parsed, ColumnPredicate.Compile(TextFilter.WithAnalyzers(parsed, FieldAnalyzers.DefaultOf)))
-        : null;
+    public static CompiledFilter? Of(string text, CollectionSchema schema, Action<long>? onScanned = null) =>
+        FilterExpression.ParseWritten(text, schema) is { } parsed
+            ? new CompiledFilter(parsed, ColumnPredicate.Compile(TextFilter.WithAnalyzers(parsed, FieldAnalyzers.DefaultOf)), onScanned)
+            : null;
 }

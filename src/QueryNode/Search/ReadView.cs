@@ -25,14 +25,13 @@ internal sealed class ReadView : ISegmentSource
     private const int ShortJobRowsMax = 16_384;
 
     private readonly ReferenceCount _references;
-    private readonly ColumnPredicate? _predicate;
+    private readonly CompiledFilter? _filter;
     private bool _isDisposed;
 
     private ReadView(ImmutableArray<Segment> acquired, Timestamp at, Timestamp expired, Timestamp horizon, CollectionSchema schema,
-        FilterExpression? filter, ColumnPredicate? predicate)
+        CompiledFilter? filter)
     {
-        (Segments, At, Expired, Horizon, Schema, Filter) = (acquired, at, expired, horizon, schema, filter);
-        _predicate = predicate;
+        (Segments, At, Expired, Horizon, Schema, _filter) = (acquired, at, expired, horizon, schema, filter);
 
         // An interim index may end during the read. If it cannot be pinned, it has already been detached from its segment.
         List<ReferenceCount>? pins = null;
@@ -82,14 +81,14 @@ internal sealed class ReadView : ISegmentSource
 
     public CollectionSchema Schema { get; }
 
-    public FilterExpression? Filter { get; }
+    public FilterExpression? Filter => _filter?.Expression;
 
     /// <inheritdoc cref="ColumnPredicate.Keys"/>
-    public IndexedValue[] FilterKeys => _predicate?.Keys ?? [];
+    public IndexedValue[] FilterKeys => _filter?.Predicate.Keys ?? [];
 
     /// <summary>Whether finding the visible rows is a short job: there is no filter, or it has few rows to test.</summary>
-    public bool IsShort => _predicate is null
-        || Segments.Sum(s => SegmentFilter.CostOf(_predicate.Root, s, s.Rows)) <= ShortJobRowsMax;
+    public bool IsShort => _filter is null
+        || Segments.Sum(s => SegmentFilter.CostOf(_filter.Predicate.Root, s, s.Rows)) <= ShortJobRowsMax;
 
     /// <summary>The read timestamps of the segments that are read earlier than <see cref="At"/>.</summary>
     private Dictionary<SegmentId, Timestamp>? CutSegments { get; init; }
@@ -127,7 +126,7 @@ internal sealed class ReadView : ISegmentSource
         }
 
         ReleaseGone(acquired, gone);
-        return new ReadView(acquired.ToImmutable(), at, expired, horizon, schema, filter?.Expression, filter?.Predicate)
+        return new ReadView(acquired.ToImmutable(), at, expired, horizon, schema, filter)
         {
             IsCatalogStale = gone.IsCatalogStale, Earliest = earliest, CutSegments = cutSegments,
             Cold = cold.Count == 0 ? [] : [.. cold.Where(p => !gone.Has(p.Stored.Partition) && earliest < p.Stored.EmptyFrom)],
@@ -139,7 +138,7 @@ internal sealed class ReadView : ISegmentSource
     /// the view takes its own.
     /// </summary>
     public ReadView Over(ImmutableArray<Segment> held) => held.All(s => s.TryAcquire())
-        ? new ReadView(held, At, Expired, Horizon, Schema, Filter, _predicate) { Earliest = Earliest, CutSegments = CutSegments }
+        ? new ReadView(held, At, Expired, Horizon, Schema, _filter) { Earliest = Earliest, CutSegments = CutSegments }
         : throw new InvalidOperationException("cannot create a view of a segment that has been freed");
 
     public Timestamp TimestampOf(SegmentId segment) => CutSegments?.GetValueOrDefault(segment, At) ?? At;
@@ -184,13 +183,13 @@ internal sealed class ReadView : ISegmentSource
 
     /// <summary>Evaluates the filter and the delete masks. Call it from a job.</summary>
     public ImmutableArray<VisibleRows> FindVisibleRows(CancellationToken ct) =>
-        FindRows(_predicate, searched: null, keys: null, wanted: null, ct);
+        FindRows(_filter?.Predicate, searched: null, keys: null, wanted: null, ct);
 
     /// <summary>The visible rows that have a vector in the field and, if keys are given, one of these keys.</summary>
     /// <param name="wanted">See <see cref="VisibleRows.At"/>.</param>
     public ImmutableArray<VisibleRows> FindVisibleRows(
         FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, long? wanted, CancellationToken ct) =>
-        FindRows(_predicate, searched, keys, wanted, ct);
+        FindRows(_filter?.Predicate, searched, keys, wanted, ct);
 
     /// <summary>The visible rows that have a vector in the field, regardless of the filter.</summary>
     public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) =>
@@ -224,7 +223,8 @@ internal sealed class ReadView : ISegmentSource
         foreach (var segment in Segments)
         {
             var keyRows = keys is { } some ? RowsOf(segment, some, ct) : null;
-            if (VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, keyRows, wanted, ct) is { Rows: > 0 } visible)
+            var visible = VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, keyRows, wanted, _filter?.OnScanned, ct);
+            if (visible.Rows > 0)
             {
                 found.Add(searched is { IsNullable: true } ? visible.With(searched.Id) : visible);
             }

@@ -30,7 +30,7 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
     /// <param name="among">If given, only these rows are considered. They must have been inserted at or before T.</param>
     /// <param name="wanted">The number of rows that the read returns. If given, the caller must apply <see cref="Recheck"/>.</param>
     public static VisibleRows At(Segment segment, Timestamp at, ColumnPredicate? filter, Timestamp expired = default,
-        List<int>? among = null, long? wanted = null, CancellationToken ct = default)
+        List<int>? among = null, long? wanted = null, Action<long>? onScanned = null, CancellationToken ct = default)
     {
         var rows = segment.RowsAt(at);
         var allowed = among is null ? segment.InsertedAt(at) : new BitSet(rows);
@@ -65,7 +65,9 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
         }
 
         allowed = allowed?.Clone() ?? new BitSet(rows, true); // The delete mask shares its bitmap.
-        var recheck = new SegmentFilter(segment, seed: at.Value ^ ((ulong)segment.Id.Value << 32), ct).Apply(filter, allowed, wanted);
+        var plan = new SegmentFilter(segment, seed: at.Value ^ ((ulong)segment.Id.Value << 32), ct);
+        var recheck = plan.Apply(filter, allowed, wanted);
+        onScanned?.Invoke(plan.RowsScanned);
         return new VisibleRows(segment, rows, allowed) { Recheck = recheck };
     }
 

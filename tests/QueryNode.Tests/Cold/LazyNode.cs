@@ -13,6 +13,8 @@ internal sealed class LazyNode : IAsyncDisposable
     /// <summary>No segment ever becomes resident.</summary>
     public static readonly QueryNodeOptions AlwaysCold = new() { SegmentIdleTimeout = TimeSpan.Zero };
 
+    public static readonly QueryNodeOptions TimesOut = new() { SegmentIdleTimeout = TimeSpan.FromMinutes(5) };
+
     private readonly CancellationTokenSource _stop = new();
     private readonly CachingObjectStore _cache;
     private readonly Task _run;

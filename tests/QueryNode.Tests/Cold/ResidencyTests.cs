@@ -22,7 +22,7 @@ public sealed class ResidencyTests
     public async Task Segment_is_loaded_after_its_first_use_and_evicted_when_idle(bool hasDisk)
     {
         await using var world = await FilledAsync();
-        await using var lazy = await LazyNode.StartAsync(world, disk: hasDisk ? NewDisk() : null);
+        await using var lazy = await LazyNode.StartAsync(world, LazyNode.TimesOut, hasDisk ? NewDisk() : null);
         Assert.Equal([0, 1, 2, 3], await KeysAsync(world, lazy, 50));
         await lazy.Journal.WaitAsync(LazyNode.Promoted);
         Assert.Equal([1], lazy.Resident);
@@ -35,6 +35,24 @@ public sealed class ResidencyTests
         await AdvanceUntilAsync(world, () => lazy.Node.SealedBytes == 0);
         Assert.Equal([0, 2, 3], await KeysAsync(world, lazy, 60));
         Assert.Equal(hasDisk, lazy.Bucket.Reads.IsEmpty);
+    }
+
+    [Fact]
+    public async Task Reads_that_follow_a_cold_read_share_one_load_instead_of_copying_the_segment()
+    {
+        await using var world = await FilledAsync();
+        await using var lazy = await LazyNode.StartAsync(world);
+        using var coldReads = new CounterTotal(lazy.Node.Metrics.ColdReads);
+        var stalled = lazy.Pool.Gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var first = KeysAsync(world, lazy, 50);
+        await lazy.Pool.Arrived;
+        lazy.Pool.Gate = null;
+
+        var others = await Task.WhenAll(Enumerable.Range(0, 30).Select(_ => KeysAsync(world, lazy, 50)));
+        stalled.SetResult();
+
+        Assert.All([.. others, await first], keys => Assert.Equal([0, 1, 2, 3], keys));
+        Assert.Equal(1, coldReads.Value);
     }
 
     [Fact]
@@ -65,7 +83,7 @@ public sealed class ResidencyTests
     public async Task Prewarm_loads_the_loaded_fields_and_partitions_and_keeps_them_for_its_time_to_live()
     {
         await using var world = await FilledAsync();
-        await using var lazy = await LazyNode.StartAsync(world);
+        await using var lazy = await LazyNode.StartAsync(world, LazyNode.TimesOut);
         var began = world.Time.GetUtcNow();
         await world.PutAsync(Released(world.Record, World.Other) with { SkippedFields = [World.Meta] });
         Assert.Null(await PrewarmAsync(world, lazy, TimeSpan.FromMinutes(30)));
@@ -110,7 +128,7 @@ public sealed class ResidencyTests
     public async Task Read_keeps_a_segment_that_is_evicted_under_it()
     {
         await using var world = await FilledAsync();
-        await using var lazy = await LazyNode.StartAsync(world, disk: NewDisk());
+        await using var lazy = await LazyNode.StartAsync(world, LazyNode.TimesOut, NewDisk());
         await PrewarmAsync(world, lazy, TimeSpan.Zero);
         lazy.Pool.Gate = new TaskCompletionSource();
         var search = world.SearchAsync(50, World.VectorOf(5), 1, node: lazy.Node);

@@ -1,6 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
+using MiniMilvus.QueryNode.Tests.Cold;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Tests.Dispatch;
@@ -8,7 +9,7 @@ namespace MiniMilvus.QueryNode.Tests.Dispatch;
 public sealed class ClosedShardTests
 {
     private const int CaughtUp = 6001, Stopped = 6009;
-    private static readonly QueryNodeOptions s_many = new() { ShardsKeptOpen = 1 };
+    private static readonly QueryNodeOptions s_many = new() { ShardsKeptOpen = 0, ShardIdleTimeout = TimeSpan.FromMinutes(5) };
 
     [Fact]
     public async Task Flushed_shards_stay_closed_until_they_are_read_but_count_as_loaded()
@@ -31,9 +32,7 @@ public sealed class ClosedShardTests
         world.Insert(21, [2], shard: 0, segment: 3);
         Assert.Equal(3, (await world.KeysAsync(21)).Count);
 
-        await world.Time.DueWithinAsync(TimeSpan.FromSeconds(6));
-        world.Time.Advance(s_many.ShardIdleTimeout);
-        await world.Journal.WaitAsync(Stopped);
+        await AdvanceUntilStoppedAsync(world, 1);
         Assert.Equal(
             [$"{world.Channels[1]}: shard released"], world.Journal.Lines.Where(l => l.EndsWith("released", StringComparison.Ordinal)));
 
@@ -77,6 +76,69 @@ public sealed class ClosedShardTests
 
         Assert.Equal(world.Log.End, world.Catalog.Current.CheckpointOf(world.Channels[0])!.Position);
     }
+
+    /// <summary>Q18.</summary>
+    [Fact]
+    public async Task Waiting_read_holds_its_shard()
+    {
+        await using var world = await FlushedAsync(s_many with { GuaranteeTimeout = TimeSpan.FromDays(40) });
+        await world.KeysAsync(20);
+        var waiting = world.KeysAsync(30, change: r => r with { Channels = [world.Channels[0]] });
+
+        await AdvanceUntilStoppedAsync(world, 1);
+        world.Tick(30);
+
+        Assert.Equal([0], await waiting);
+        await AdvanceUntilStoppedAsync(world, 2);
+    }
+
+    [Fact]
+    public async Task Shard_with_a_segment_that_never_got_a_row_closes_and_stays_loaded()
+    {
+        await using var world = await FlushedAsync(s_many);
+        var orphan = world.Catalog.Current.FindSegment(World.Collection, new(1))! with { Id = new(9), State = SegmentState.Growing };
+        await world.PutAsync(CatalogKeys.Segment(World.Collection, orphan.Id), CatalogCodec.Encode(orphan));
+
+        await AdvanceUntilStoppedAsync(world, 1);
+
+        var status = await world.Node.GetLoadStatusAsync(World.Collection, default);
+        Assert.Equal((100, 2), (status.ProgressPercent, status.Segments.Length));
+    }
+
+    [Fact]
+    public async Task Closed_shard_follows_the_checkpoint_and_opens_without_a_report()
+    {
+        await using var world = await FlushedAsync(s_many);
+        world.Log.Append(new VChannel("p_6v0"), world.Base + 30, new Core.Messages.ManualFlushBody(new CollectionId(6), []));
+        await CheckpointLogAsync(world, 30);
+        world.Tick(31);
+        await LazyNode.UntilAsync(() =>
+        {
+            world.Time.Advance(world.Options.ReportInterval);
+            return world.Coordinator.Reports is [.., var last] && last.Position == world.Log.End;
+        });
+        var reports = world.Coordinator.Reports.Count;
+
+        Assert.Equal([0, 1], (await world.KeysAsync(31)).Order());
+        Assert.Equal(reports, world.Coordinator.Reports.Count);
+    }
+
+    [Fact]
+    public async Task Count_loads_no_segment_and_is_exact_with_deletes()
+    {
+        await using var world = await FlushedAsync(s_many);
+        Assert.Equal(2, (await world.RetrieveAsync(20, change: r => r with { CountOnly = true })).Count);
+        world.Delete(21, [1], shard: 1);
+
+        Assert.Equal(1, (await world.RetrieveAsync(21, change: r => r with { CountOnly = true })).Count);
+        Assert.Equal((0, 0), (world.Files.Opened, world.Node.SealedBytes));
+    }
+
+    private static Task AdvanceUntilStoppedAsync(World world, int shards) => LazyNode.UntilAsync(() =>
+    {
+        world.Time.Advance(s_many.ShardIdleTimeout);
+        return world.Journal.Count(Stopped) >= shards;
+    });
 
     private static async Task<World> FlushedAsync(QueryNodeOptions options)
     {

@@ -32,7 +32,7 @@ internal sealed unsafe class MappedPages : MemoryManager<byte>
     }
 
     /// <summary>Three quarters of what Linux allows. The runtime needs the rest, and aborts if it cannot map memory.</summary>
-    private static int CountMax { get; } = KernelLimit() / 4 * 3;
+    public static int CountMax { get; } = KernelLimit() / 4 * 3;
 
     public override Span<byte> GetSpan()
     {
