@@ -21,6 +21,7 @@ internal static class GoldenOptions
             OwnerRunsApart = ownerRunsApart,
             LostAppendReplies = 0,
             StepsClock = false,
+            VariesResidency = false,
             Woodpecker = often.Woodpecker with
             {
                 GroupBytesMax = 1, SegmentBytesMax = 1 << 20, SegmentBlocksMax = 10_000, SegmentAgeMax = never,

@@ -15,6 +15,9 @@ internal sealed class SimLog(SimScheduler scheduler) : ILoggerFactory
     /// <summary>Told when a channel of the data node ends by a failure: it goes on after one, which must not hide it.</summary>
     public Action<string>? ChannelFailed { get; init; }
 
+    /// <summary>Receives the name of each event.</summary>
+    public Action<string?>? Logged { get; set; }
+
     public void Add(string line)
     {
         _lines.Enqueue($"{scheduler.Now / 10_000.0,12:0.000} ms {(SynchronizationContext.Current as SimProcess)?.Name}: {line}");
@@ -46,6 +49,7 @@ internal sealed class SimLog(SimScheduler scheduler) : ILoggerFactory
         {
             scheduler.AssertHere(category);
             Happened.Shared.Logged(eventId.Name);
+            log.Logged?.Invoke(eventId.Name);
             if (eventId.Id == DataChannelFailed)
             {
                 log.ChannelFailed?.Invoke($"{formatter(state, exception)}: {exception?.Message}");

@@ -83,7 +83,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
     private async Task RunAsync()
     {
         var (process, stop, seams) = (Process, _stop.Token, world.Options.Seams);
-        var options = world.Options.For(role, string.Join(',', world.NodesOf(Roles.Coordinator).Select(n => n.Address)));
+        var options = world.Options.For(role, world.Seed, string.Join(',', world.NodesOf(Roles.Coordinator).Select(n => n.Address)));
         var (processes, compute) = (Machine.Register(process), new SimComputePool(process, world.Random));
         var platform = new Platform
         {
@@ -109,7 +109,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
             Owner = owner => seams.Owner(new WatchedOwner(owner, world.Options.LostAppendReplies, world.Random)),
             QueryLog = seams.QueryNodeLog,
             DataLog = seams.DataNodeLog,
-            Queries = seams.Queries,
+            Queries = node => seams.Queries(new WatchedQueryNode(node, world.Violations)),
             SegmentFiles = (user, files) => user == Roles.QueryNode ? seams.QueryNodeObjects(files) : seams.DataNodeObjects(files),
         };
         while (!stop.IsCancellationRequested)

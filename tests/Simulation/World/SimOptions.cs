@@ -47,6 +47,9 @@ internal sealed record SimOptions
     /// <summary>Whether the processes run with the product's defaults instead of the settings below.</summary>
     public bool UsesDefaults { get; init; }
 
+    /// <summary>Whether the seed chooses when shards close and segments are evicted, even with <see cref="UsesDefaults"/>.</summary>
+    public bool VariesResidency { get; init; } = true;
+
     public EmbeddedMetaStoreOptions Meta { get; init; } = new() { JournalBytesMax = 16 * 1024, JournalReserveBytes = 8 * 1024 };
 
     public WoodpeckerOptions Woodpecker { get; init; } = new()
@@ -172,7 +175,7 @@ internal sealed record SimOptions
     }
 
     /// <summary>The settings of one process, as an operator would write them.</summary>
-    public HostOptions For(Roles roles, string coordinators)
+    public HostOptions For(Roles roles, int seed, string coordinators)
     {
         var host = UsesDefaults ? MemoryShares.Fit(new HostOptions { Roles = roles }, MemoryBytes) : new HostOptions
         {
@@ -180,6 +183,7 @@ internal sealed record SimOptions
             QueryNode = QueryNode with { IsColdSearchExact = true }, Woodpecker = Woodpecker, DataCoord = Compaction, Common = Retention,
             HandOverTimeout = TimeSpan.FromSeconds(6),
         };
+        host = VariesResidency ? WithResidency(host, seed) : host;
         return (IsCluster ? host with { MetaType = MetaType.Etcd } : host) with
         {
             DataFolder = DataFolder, AllowUnlockedDataFolder = OwnerRunsApart,
@@ -191,5 +195,26 @@ internal sealed record SimOptions
             // A seed must not depend on the number of cores.
             QueryNode = host.QueryNode with { GraphWorkers = 2, SearchThreads = 2 }, DataNode = host.DataNode with { IndexThreads = 2 },
         };
+    }
+
+    /// <summary>Lowers some of the limits and timeouts that make data leave memory. Those that a scenario has lowered stay low.</summary>
+    private static HostOptions WithResidency(HostOptions host, int seed)
+    {
+        var (random, given) = (new Random((seed * 7919) + 13), host.QueryNode);
+        var chosen = given with
+        {
+            ShardsKeptOpen = Lower(given.ShardsKeptOpen, 0, 1),
+            IdleShardsMax = Lower(given.IdleShardsMax, 0, 2),
+            MappingsMax = Lower(given.MappingsMax, 6, 20),
+            ShardIdleTimeout = Lower(given.ShardIdleTimeout, TimeSpan.FromMilliseconds(100)),
+            SegmentIdleTimeout = Lower(given.SegmentIdleTimeout, TimeSpan.FromMilliseconds(300)),
+        };
+
+        // Only a flushed shard can close.
+        var sealIdle = Lower(host.DataNode.SealIdle, TimeSpan.FromMilliseconds(400));
+        return host with { QueryNode = chosen, DataNode = host.DataNode with { SealIdle = sealIdle } };
+
+        T Lower<T>(T value, params T[] choices)
+            where T : struct => random.Next(2) == 0 ? value : new[] { value, choices[random.Next(choices.Length)] }.Min();
     }
 }

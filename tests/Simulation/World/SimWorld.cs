@@ -44,7 +44,7 @@ internal sealed class SimWorld
         Log = new SimLog(Scheduler) { ChannelFailed = text => ReportDamage("a log that nobody damages is read whole", text) };
         Violations.OnFound = text => Log.Add("VIOLATION " + text);
         Scheduler.Dump = () => string.Join('\n', Log.Lines.TakeLast(30));
-        (Leadership, Levels) = (new LeadershipChecker(Violations), new Levels(Options.For(Roles.All, ""), Violations));
+        (Leadership, Levels) = (new LeadershipChecker(Violations), new Levels(Options.For(Roles.All, seed, ""), Violations));
         Stations = new SimStations(Scheduler, Violations, Levels, LowestCheckpoint, IsRead, Options.IsCluster);
         Ledgers = [.. Options.PChannels.Select(p => new LogLedger(p, Violations))];
 
@@ -164,9 +164,15 @@ internal sealed class SimWorld
     /// <param name="isSupervised">False if the story starts and restarts the processes itself.</param>
     public SeedReport Play(Func<Task> story, bool isSupervised = true)
     {
+        var loads = new LoadChecker(this);
+        Log.Logged = loads.OnLogged;
         try
         {
-            Run(story, isSupervised);
+            Run(async () =>
+            {
+                await story();
+                await loads.RequireLoadedAsync();
+            }, isSupervised);
         }
         catch (Exception e)
         {
