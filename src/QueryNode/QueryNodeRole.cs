@@ -96,6 +96,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// <summary>Bytes of growing rows and their graphs.</summary>
     internal long GrowingBytes => _parts.Growing.Used;
 
+    /// <summary>The share of the growing quota that rows take, without their graphs.</summary>
+    internal double GrowingRowShare =>
+        (double)_shards.All.Sum(s => s.LoadedShard?.Snapshot.Growing.Sum(g => g.Bytes) ?? 0) / _parts.Growing.BytesMax;
+
     internal long SealedBytes => _parts.Sealed.Used + _parts.Cold.UsedBytes;
 
     /// <summary>Loads and releases shards as the catalog changes, until cancelled.</summary>

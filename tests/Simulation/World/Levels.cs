@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Host;
+using MiniMilvus.QueryNode;
 using MiniMilvus.Simulation.Scheduling;
 
 namespace MiniMilvus.Simulation.World;
@@ -58,6 +59,8 @@ internal sealed class Levels : IDisposable
         isNew = true;
     }
 
+    public required Func<QueryNodeRole?> RunningQueryNode { get; init; }
+
     public void Stamped(string log, MessageBody body, long bytes)
     {
         if (body is not (InsertBody or DeleteBody))
@@ -67,6 +70,15 @@ internal sealed class Levels : IDisposable
         else if (!_isOverloaded.GetValueOrDefault(log)) // An overloaded log still accepts a few writes of other collections (Q17).
         {
             _neverRefused[log] = 0;
+        }
+    }
+
+    /// <summary>The bound on growing bytes must allow for graphs, so rows are also checked alone. A sixteenth is reserved (Q17).</summary>
+    public void RowsAdmitted()
+    {
+        if (RunningQueryNode()?.GrowingRowShare is > 17.0 / 16 and var share)
+        {
+            _violations.Add("Q8 what a node holds is bounded", $"growing rows take {share:0.00} times their quota");
         }
     }
 

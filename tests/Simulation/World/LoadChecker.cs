@@ -3,7 +3,6 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Host;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Simulation.Faults;
-using MiniMilvus.Simulation.Scheduling;
 
 namespace MiniMilvus.Simulation.World;
 
@@ -19,7 +18,7 @@ internal sealed class LoadChecker(SimWorld world)
     public void OnLogged(string? name)
     {
         if (name is not ("TargetLoaded" or "CaughtUp" or "ShardStopped" or "ShardFailed")
-            || world.Nodes.Find(n => n.Host is not null && n.Process == SimProcess.Running) is not { Host.QueryNode.Role: { } role } node)
+            || world.Running is not { Host.QueryNode.Role: { } role } node)
         {
             return;
         }
@@ -57,7 +56,8 @@ internal sealed class LoadChecker(SimWorld world)
     }
 
     private string? FindLoading() => world.NodesOf(Roles.QueryNode).SelectMany(node => LoadsOf(node)
-        .Where(load => load.Percent < 100).Select(load => $"{node.Name}: {load.Collection.Name} stays at {load.Percent}%")).FirstOrDefault();
+        .Where(load => load.Percent < 100).Select(load => $"{node.Name}: {load.Collection.Name} stays at {load.Percent}%"))
+        .FirstOrDefault();
 
     private static IEnumerable<(CollectionRecord Collection, List<ShardReplicas?> Replicas, int Percent)> LoadsOf(SimNode node) =>
         node.Host is not { QueryNode.Role: { } role, Node.Catalog.Current: { } view, Failed.IsCompleted: false } ? [] :

@@ -39,6 +39,9 @@ internal sealed class SimStations(SimScheduler scheduler, Violations violations,
                 Acked(value);
                 levels.Look();
                 break;
+            case Station.GrowingVisible:
+                levels.RowsAdmitted();
+                break;
             case Station.TimeTickStage when value.Message is { } message:
                 levels.Stamped(value.Channel, message.Body, value.Bytes);
                 break;

@@ -44,7 +44,8 @@ internal sealed class SimWorld
         Log = new SimLog(Scheduler) { ChannelFailed = text => ReportDamage("a log that nobody damages is read whole", text) };
         Violations.OnFound = text => Log.Add("VIOLATION " + text);
         Scheduler.Dump = () => string.Join('\n', Log.Lines.TakeLast(30));
-        (Leadership, Levels) = (new LeadershipChecker(Violations), new Levels(Options.For(Roles.All, seed, ""), Violations));
+        Leadership = new LeadershipChecker(Violations);
+        Levels = new Levels(Options.For(Roles.All, seed, ""), Violations) { RunningQueryNode = () => Running?.Host?.QueryNode?.Role };
         Stations = new SimStations(Scheduler, Violations, Levels, LowestCheckpoint, IsRead, Options.IsCluster);
         Ledgers = [.. Options.PChannels.Select(p => new LogLedger(p, Violations))];
 
@@ -81,6 +82,9 @@ internal sealed class SimWorld
     public MemoryObjectStore Objects { get; } = new();
 
     public List<SimNode> Nodes { get; }
+
+    /// <summary>The node whose code is running, unless its roles have not started.</summary>
+    public SimNode? Running => Nodes.Find(n => n.Host is not null && n.Process == SimProcess.Running);
 
     /// <summary>The first proxy.</summary>
     public SimNode Front { get; }
