@@ -6,7 +6,7 @@ namespace MiniMilvus.QueryNode.Tests;
 /// <summary>Each shard has one segment with its number plus one. Segment 1 has 20,000 rows, and the eight others have 600.</summary>
 public sealed class EvictionOrderTests
 {
-    private const int Shards = 9, LargeRows = 20_000, Stopped = 6009;
+    private const int Shards = 9, LargeRows = 20_000, HandedOff = 6003, Stopped = 6009;
     private static readonly QueryNodeOptions s_lazy = new() { ShardsKeptOpen = 0 };
 
     [Theory]
@@ -55,8 +55,27 @@ public sealed class EvictionOrderTests
         Assert.Equal(Shards, ResidentOf(world).Length);
 
         world.IsMemoryFull = true;
-        world.Memory.AskForRelief();
         await AdvanceUntilAsync(world, () => world.Node.SealedBytes == 0);
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1440, true)]
+    public async Task Interim_index_displaces_only_idle_segments(int minutes, bool isEvicted)
+    {
+        await using var world = await StartAsync(s_lazy with { SealedBytesMax = 600_000, GraphStepRows = 16 });
+        for (var shard = 0; shard < Shards; shard++)
+        {
+            await ReadAsync(world, shard);
+        }
+
+        world.Time.Advance(TimeSpan.FromMinutes(minutes));
+        world.Insert(60, [.. Enumerable.Range(-320, 320).Select(key => (long)key)], shard: 1, segment: 20);
+        await LazyNode.UntilAsync(() => world.Node.Metrics is { GrowingRows: 320, RowsWaitingForGraph: 0 });
+        await world.FlushAsync(20, shard: 1);
+        await world.Journal.WaitAsync(HandedOff);
+
+        Assert.Equal(isEvicted, ResidentOf(world).Length <= Shards);
     }
 
     [Fact]

@@ -298,11 +298,6 @@ internal sealed class LoadedShard(
                 SetIndexes(_valueIndexes.All);
             }
         }
-
-        if (keys.Length > 0 && parts.Sealed.IndexFullness >= 1)
-        {
-            parts.SpaceNeeded.Pulse();
-        }
     }
 
     private void SetIndexes(ImmutableArray<ValueIndex> values)

@@ -64,7 +64,4 @@ internal sealed class ShardParts
 
     /// <summary>Pulsed when a shard replaces or removes a segment, or fails to load a cold one, and when a cold read ends.</summary>
     public AsyncSignal ResidencyChanged { get; } = new();
-
-    /// <summary>Wakes the <see cref="Reclaimer"/>.</summary>
-    public AsyncSignal SpaceNeeded { get; } = new();
 }

@@ -159,7 +159,6 @@ internal sealed class ShardRunners(
             var previous = _stopping.GetValueOrDefault(shard, Task.CompletedTask);
             var indexes = VectorIndexes(catalog.Current.FindCollection(shard.Collection));
             running = _open[shard] = new(create(shard, reason)) { Indexes = indexes };
-            afterwards.Add(parts.SpaceNeeded.Pulse);
             afterwards.Add(() =>
             {
                 using var detached = ExecutionContext.SuppressFlow(); // The runner outlives the deadline and trace of its first request.

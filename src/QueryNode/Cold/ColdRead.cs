@@ -63,11 +63,12 @@ internal sealed class ColdRead : ISegmentSource
     private readonly List<StoredSegment> _copied;
     private readonly bool _isUse;
 
-    private ColdRead(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> fields, ImmutableArray<FieldId> output,
+    private ColdRead(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> searched, ImmutableArray<FieldId> output,
         bool isUse, ShardParts shared, ReadServices node)
     {
+        var fields = FilterFields.Of(view.Filter).AddRange(searched);
         (_collection, _fields, _output, _isUse, _shared, _services) = (collection, fields, output, isUse, shared, node);
-        (_queue, _copied) = (Files.NewQueue(), isUse ? [.. FindCopied(view, fields)] : []);
+        (_queue, _copied) = (Files.NewQueue(), isUse ? [.. FindCopied(view, searched)] : []);
         _copied.ForEach(stored => Interlocked.Increment(ref stored.Copies));
         var lacking = view.Cold.Where(p => p.Lacks(fields)).ToList();
         Resident = view.Over([.. view.Segments.Except(lacking.Select(p => p.Resident).OfType<Segment>())]);
@@ -88,13 +89,13 @@ internal sealed class ColdRead : ISegmentSource
         bool isUse, ShardParts shared, ReadServices node)
     {
         var fields = FilterFields.Of(view.Filter).AddRange(searched);
-        return view.Cold.Any(p => p.Lacks(fields) || p.Lacks(output)) ? new(view, collection, fields, output, isUse, shared, node) : null;
+        return view.Cold.Any(p => p.Lacks(fields) || p.Lacks(output)) ? new(view, collection, searched, output, isUse, shared, node) : null;
     }
 
     /// <summary>The cold segments of which a read needs whole columns, because neither their key range nor a cold index suffices.</summary>
     public static IEnumerable<StoredSegment> FindCopied(ReadView view, ImmutableArray<FieldId> searched)
     {
-        var keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
+        var keys = searched.IsEmpty ? FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema) : null;
         return view.Cold.Where(p => p.Resident is null && p.MayHave(keys)
             && !(p.Stored.Record.Indexes.Any(i => i.ColdBytes > 0 && searched.Contains(i.Field)) && p.IsFullyVisible(view)))
             .Select(p => p.Stored);

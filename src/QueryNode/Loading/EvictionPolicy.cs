@@ -46,6 +46,8 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
 
     public static long CostOf(SegmentRecord segment) => LoadBytes + segment.Bytes + segment.Indexes.Sum(i => i.Bytes);
 
+    public static double ValueInUse(long bytes) => bytes / Hysteresis.TotalSeconds;
+
     public double ValueOf(Residency copy) => CostOf(copy.Stored.Record)
         / (Now - (copy.Stored.UsedAt > copy.Since ? copy.Stored.UsedAt : copy.Since) + Hysteresis).TotalSeconds;
 
@@ -112,14 +114,23 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
     public IEnumerable<Residency> FindVictims(IEnumerable<Residency> residents, Residency incoming, bool isPrewarm) =>
         InEvictionOrder(residents.Where(other => isPrewarm
             ? (CollectionOf(other)?.Prewarm?.At ?? default) < CollectionOf(incoming)?.Prewarm?.At
-            : other.Stored.UsedAt + Hysteresis < incoming.Stored.UsedAt && !Outweighs(other, CostOf(incoming.Stored.Record))));
+            : other.Stored.UsedAt + Hysteresis < incoming.Stored.UsedAt && !Outweighs(other, incoming)));
 
-    /// <summary>The segments that writes may displace. Evicting a mapped one frees little, so it must have been idle for long.</summary>
-    public IEnumerable<Residency> FindVictims(IEnumerable<Residency> residents) =>
-        InEvictionOrder(residents.Where(r => r.Stored.UsedAt + Hysteresis < Now && !Outweighs(r, r.Space.Memory)));
+    /// <summary>The segments that free up to this much memory. A mapped one frees little, so it must have been idle for long.</summary>
+    public List<Residency> FindVictims(IEnumerable<Residency> residents, long bytes)
+    {
+        var victims = new List<Residency>();
+        var idle = residents.Where(r => r.Stored.UsedAt + Hysteresis < Now && ValueOf(r) <= ValueInUse(r.Space.Memory));
+        foreach (var victim in bytes > 0 ? InEvictionOrder(idle).TakeWhile(_ => bytes > 0) : [])
+        {
+            victims.Add(victim);
+            bytes -= victim.Space.Memory;
+        }
 
-    /// <summary>Whether a resident segment has a higher value than this many bytes that are in use now.</summary>
-    public bool Outweighs(Residency resident, long bytes) => ValueOf(resident) > bytes / Hysteresis.TotalSeconds;
+        return victims;
+    }
+
+    public bool Outweighs(Residency resident, Residency incoming) => ValueOf(resident) > ValueInUse(CostOf(incoming.Stored.Record));
 
     private IEnumerable<Residency> InEvictionOrder(IEnumerable<Residency> residents) =>
         residents.Where(r => r.IsPublished && CanBeRestored(r) && !IsPinned(CollectionOf(r))).OrderBy(ValueOf);

@@ -4,42 +4,32 @@ using MiniMilvus.QueryNode.Channels;
 namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>
-/// Frees the space that is taken without waiting: by shards that open, by filter indexes, and by writes. <see cref="EvictionPolicy"/>
+/// Frees the space that is taken without waiting: by shards that open, by inverted indexes, and by writes. <see cref="EvictionPolicy"/>
 /// decides what leaves.
 /// </summary>
 internal sealed class Reclaimer(ShardRunners shards, ShardParts parts, TimeProvider time)
 {
+    /// <summary>The share of the memory for segments to free when inverted indexes have filled it and cannot grow.</summary>
+    private const double IndexHeadroom = 1.0 / 16;
+
     private readonly int _idleShardsMax = Math.Max(parts.Options.IdleShardsMax, parts.Options.ShardsKeptOpen);
     private readonly TimeSpan _timeout = parts.Options.ShardIdleTimeout;
 
-    private bool MayHaveToClose => shards.OpenCount > (_timeout < TimeSpan.MaxValue ? 0 : _idleShardsMax);
-
     public async Task RunAsync(CancellationToken ct)
     {
-        parts.Memory.Join(parts.SpaceNeeded);
-        try
+        while (true)
         {
-            for (var needed = Task.CompletedTask; ; await needed.WaitAsync(ct))
-            {
-                // A pass visits every open shard, so requests are batched.
-                await Task.Delay(TimeSpan.FromSeconds(Math.Clamp(_timeout.TotalSeconds, 0.1, 1)), time, ct);
-                needed = parts.SpaceNeeded.Next;
-                CloseShards();
-                DropFilterIndexes();
-                EvictForWrites();
-                needed = MayHaveToClose ? Task.CompletedTask : needed;
-            }
-        }
-        finally
-        {
-            parts.Memory.Leave(parts.SpaceNeeded);
+            await Task.Delay(TimeSpan.FromSeconds(Math.Clamp(_timeout.TotalSeconds, 0.1, 1)), time, ct);
+            CloseShards();
+            DropFilterIndexes();
+            EvictSegments();
         }
     }
 
     /// <summary>Only idle shards count, so that thousands of unflushed ones cannot force all others to close.</summary>
     private void CloseShards()
     {
-        var idle = MayHaveToClose ? InOrder(shards.All.Where(runner => runner.IsIdle)) : [];
+        var idle = _timeout < TimeSpan.MaxValue || shards.OpenCount > _idleShardsMax ? InOrder(shards.All.Where(r => r.IsIdle)) : [];
         var expired = idle.FindAll(runner => parts.Eviction.Now - runner.UsedAt >= _timeout);
         expired.Union(idle).Take(Math.Max(expired.Count, idle.Count - _idleShardsMax)).ToList().ForEach(shards.Close);
     }
@@ -53,14 +43,11 @@ internal sealed class Reclaimer(ShardRunners shards, ShardParts parts, TimeProvi
     }
 
     /// <summary>A full quota of growing rows throttles writes too, but no eviction would help it.</summary>
-    private void EvictForWrites()
+    private void EvictSegments()
     {
-        var excess = parts.Memory.UsedBytes - (MemoryBudget.SlowFrom * parts.Memory.BytesMax);
-        foreach (var victim in excess > 0 ? parts.Eviction.FindVictims(parts.Sealed.Residents).TakeWhile(_ => excess > 0) : [])
-        {
-            excess -= victim.Space.Memory;
-            victim.Shard!.Evict(victim);
-        }
+        var forWrites = parts.Memory.UsedBytes - (MemoryBudget.SlowFrom * parts.Memory.BytesMax);
+        var forIndexes = parts.Sealed.Used < parts.Sealed.BytesMax ? 0 : IndexHeadroom * parts.Sealed.BytesMax;
+        parts.Eviction.FindVictims(parts.Sealed.Residents, (long)Math.Max(forWrites, forIndexes)).ForEach(v => v.Shard!.Evict(v));
     }
 
     private List<ShardRunner> InOrder(IEnumerable<ShardRunner> runners) =>

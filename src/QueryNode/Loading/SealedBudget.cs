@@ -106,6 +106,13 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
     {
         lock (_reservationGate)
         {
+            var missing = Heap.Used + bytes - (BytesMax / 2);
+            var victims = eviction.FindVictims(_residents, memory.Pressure == 0 ? missing : 0);
+            if (victims.Sum(v => v.Space.Memory) >= missing && victims.Sum(eviction.ValueOf) <= EvictionPolicy.ValueInUse(bytes))
+            {
+                victims.ForEach(v => v.Shard!.Evict(v));
+            }
+
             var reservation = memory.Pressure == 0 && Heap.Used + bytes <= BytesMax / 2 ? Heap.Charge(bytes) : null;
             TrimPostings();
             return reservation;
@@ -128,9 +135,8 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
         }
 
         // Rows also take the place of inverted indexes, except those of another collection's more valuable segments.
-        var record = incoming.Stored.Record;
         var trimmable = missing.Memory == 0 ? 0 : _residents.Except(victims).Where(r => isPrewarm
-            || r.Stored.Record.Collection == record.Collection || !eviction.Outweighs(r, EvictionPolicy.CostOf(record)))
+            || r.Stored.Record.Collection == incoming.Stored.Record.Collection || !eviction.Outweighs(r, incoming))
             .Sum(r => r.PostingBytes);
         if (missing.Less(new(trimmable, 0, 0)) != default)
         {
