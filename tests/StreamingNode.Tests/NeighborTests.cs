@@ -50,6 +50,25 @@ public sealed class NeighborTests
         Assert.DoesNotContain(await world.StoredAsync(), m => m.Body is InsertBody);
     }
 
+    [Fact]
+    public async Task Failed_registration_does_not_reject_a_later_append()
+    {
+        var coordinator = new SlowRegistration { Gate = new TaskCompletionSource() };
+        await using var world = new OwnerWorld { Coordinator = coordinator };
+        var owner = await world.OpenAsync();
+        var insert = InsertAsync(owner, OwnerWorld.Channel, 1);
+        await owner.SignalAsync(default, default);
+
+        // The resumed append gets no ticks, so it never sees the result of its registration.
+        coordinator.FailNext = MiniMilvusException.Unavailable("no timestamps");
+        coordinator.Gate.SetException(MiniMilvusException.Unavailable("no metadata"));
+        await Assert.ThrowsAsync<MiniMilvusException>(() => insert.WaitAsync(s_limit));
+        coordinator.Gate = null;
+
+        await InsertAsync(owner, OwnerWorld.Channel, 1).WaitAsync(s_limit);
+        Assert.Single(await world.StoredAsync(), m => m.Body is InsertBody);
+    }
+
     /// <summary>Q17, Q8.</summary>
     [Fact]
     public async Task Full_memory_rejects_the_bulk_load_but_not_single_rows_of_others_until_the_reserve_is_used()

@@ -12,6 +12,9 @@ internal abstract record SequencerRequest;
 internal sealed record AppendRequest(
     VChannel Channel, ImmutableArray<MessageBody> Bodies, AppendAttempt Attempt, TaskCompletionSource<AppendResult> Done) : SequencerRequest
 {
+    /// <summary>The registration for which the request was parked. Its failure rejects this request and no later one.</summary>
+    public Task Registration { get; init; } = Task.CompletedTask;
+
     /// <summary>
     /// True if the request writes rows, deletes or an idempotency key. Control messages are exempt because they are small and may be needed
     /// to free space: the log cannot be truncated without flushes, drops and each collection's first message.

@@ -25,7 +25,7 @@ internal sealed class ParkedAppends(ChannelWriter<SequencerRequest> requests)
     /// </summary>
     public void Park(AppendRequest request, Task until, CancellationToken ct)
     {
-        _parked.Add(request.Channel, [request]);
+        _parked.Add(request.Channel, [request with { Registration = until }]);
         _ = ResumeAsync();
 
         async Task ResumeAsync()

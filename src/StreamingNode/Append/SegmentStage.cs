@@ -183,7 +183,7 @@ internal sealed class SegmentStage(
     {
         var shard = shards[channel];
         var key = (channel, partition, shard.SchemaVersion);
-        return _registered.GetValueOrDefault(key) ?? (_registered[key] = CommitAsync());
+        return _registered.GetValueOrDefault(key) is { IsFaulted: false } known ? known : _registered[key] = CommitAsync();
 
         async Task<SegmentId> CommitAsync()
         {

@@ -267,6 +267,7 @@ internal sealed class Sequencer(
                 return;
             }
 
+            await request.Registration;
             if (request.IsSubjectToBackpressure)
             {
                 backlog.ThrowIfOverloaded(request);
