@@ -64,6 +64,22 @@ public sealed class RollbackGuardTests
         Assert.Null(_stopped);
     }
 
+    [Theory, InlineData(1), InlineData(2)]
+    public async Task One_false_absence_is_no_restore(int number)
+    {
+        await PutAsync($"{Journal}1", $"{Journal}2");
+        var (key, lookups) = ($"{Journal}{number}", 0);
+        _connection.Intercept = async request =>
+        {
+            await (request.Key == key && ++lookups == 1 ? _bucket.DeleteAsync(key, default) : default);
+            await request.ApplyAsync();
+            await _bucket.PutAsync(key, default, PutCondition.Always, default);
+        };
+
+        await PutAsync($"{Journal}3");
+        Assert.Null(_stopped);
+    }
+
     private async Task PutAsync(params string[] keys)
     {
         foreach (var key in keys)

@@ -131,7 +131,7 @@ internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Acti
     private async Task<string?> FindLostAsync(string last, CancellationToken ct)
     {
         var anchor = _anchor ?? last;
-        var found = await Task.WhenAll(new[] { last, anchor }.Distinct().Select(key => bucket.HeadAsync(key, ct).AsTask()));
+        var found = await Task.WhenAll(new[] { last, anchor }.Distinct().Select(key => LookUpAsync(key, ct)));
         if (found[0] is null && !await WasCollectedAsync(last, ct))
         {
             return last;
@@ -151,6 +151,10 @@ internal sealed class RollbackGuard(IObjectStore bucket, TimeProvider time, Acti
             return null;
         }
     }
+
+    /// <summary>An absence can stop the process, so it must be reported twice.</summary>
+    private async Task<ObjectInfo?> LookUpAsync(string key, CancellationToken ct) =>
+        await bucket.HeadAsync(key, ct) ?? await bucket.HeadAsync(key, ct);
 
     /// <summary>Garbage collection, here or in a successor, never deletes the end of a sequence.</summary>
     private async Task<bool> WasCollectedAsync(string missing, CancellationToken ct)
