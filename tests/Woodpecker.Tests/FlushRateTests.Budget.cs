@@ -20,10 +20,10 @@ public sealed partial class FlushRateTests
         Assert.Equal(Enumerable.Range(0, Count), await TestLog.ReadAsync(world.Log, LogPosition.Beginning, world.Writer.Confirmed));
     });
 
-    [Fact]
-    public void Segments_stay_short_without_a_budget() => Pump.Run(async () =>
+    [Theory, InlineData(Interval), InlineData(0)]
+    public void Segments_stay_short_without_a_budget(int interval) => Pump.Run(async () =>
     {
-        var world = await OpenWithBudgetAsync(0);
+        var world = await World.OpenAsync(interval, new() { SyncIntervalMax = TimeSpan.FromMilliseconds(interval), FlushBudget = 0 });
         for (var i = 0; i <= FlushRateLimiter.BlocksPerSegment; i++)
         {
             await (await world.Writer.EnqueueAsync(TestLog.Entry(i), Never)).Durable;

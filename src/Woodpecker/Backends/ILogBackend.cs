@@ -26,6 +26,9 @@ internal interface ILogBackend : IAsyncDisposable
 
     int BlockBytesMax { get; }
 
+    /// <summary>Whether each block costs a reader one request, so that segments must stay short.</summary>
+    bool StoresBlocksAsObjects => false;
+
     /// <summary>Backpressure from disk space. It is read before each append, so it must be cheap.</summary>
     DiskHeadroom Headroom { get; }
 

@@ -50,6 +50,8 @@ internal sealed class ObjectBackend : ILogBackend
 
     public TimeSpan GroupInterval => _options.SyncIntervalMax;
 
+    public bool StoresBlocksAsObjects => true;
+
     public int BlockBytesMax => _options.BlockBytesMax;
 
     public DiskHeadroom Headroom => _space.Rejection is { } reason ? new(1, reason) : default;

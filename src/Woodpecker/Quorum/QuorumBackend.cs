@@ -37,6 +37,8 @@ internal sealed class QuorumBackend(
 
     public TimeSpan GroupInterval => options.IsReplicated ? TimeSpan.Zero : unreplicated.GroupInterval;
 
+    public bool StoresBlocksAsObjects => !options.IsReplicated && unreplicated.StoresBlocksAsObjects;
+
     public int BlockBytesMax =>
         options.IsReplicated ? Math.Min(options.BlockBytesMax, options.FileBlockBytesMax) : unreplicated.BlockBytesMax;
 
