@@ -20,6 +20,9 @@ internal static partial class Log
     [LoggerMessage(3004, LogLevel.Debug, "{Rpc} was cancelled by its caller after {Milliseconds:F1} ms")]
     public static partial void Cancelled(ILogger logger, string rpc, double milliseconds);
 
+    [LoggerMessage(3005, LogLevel.Warning, "Property '{Name}' has no effect on this server. {Note}")]
+    public static partial void PropertyWithoutEffect(ILogger logger, string name, string note);
+
     [LoggerMessage(3010, LogLevel.Information, "{Channel}: rejected by the owner in term {Term}; retrying (attempt {Attempt})")]
     public static partial void OwnerMoved(ILogger logger, PChannel channel, Term term, int attempt);
 

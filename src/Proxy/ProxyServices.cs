@@ -34,6 +34,7 @@ internal static class ProxyServices
         var (keys, locks) = (new KeyGenerator(coordinator), new RowLocks(options, time));
         var idempotency = new IdempotencyKeys(given.ReadClusterVersion);
         var schemas = new SchemaValidator(options);
+        var properties = new PropertyRules(given.Loggers.CreateLogger<PropertyRules>());
         var analyzers = new AnalyzerRules(given.ReadClusterVersion);
         var changes = new AccessChanges(catalog, given.Access);
         var counter = new RowCounter(catalog, timestamps, retriever);
@@ -45,12 +46,12 @@ internal static class ProxyServices
             (database, request, key, convert, mayRepeatIn) =>
                 new WriteCall(database, request, key, convert, mayRepeatIn, given.Access.FormerOwners, streaming),
             new SystemHandler(coordinator, catalog, idempotency, options, given.MeasureProcess, given.FindProblem),
-            new CollectionHandler(catalog, schemas, analyzers, options),
+            new CollectionHandler(catalog, schemas, analyzers, properties, options),
             new FieldHandler(catalog, schemas, analyzers),
             new FunctionHandler(catalog),
             new PartitionHandler(catalog, counter, options),
             new AliasHandler(catalog, schemas),
-            new DatabaseHandler(catalog, schemas),
+            new DatabaseHandler(catalog, schemas, properties),
             new IndexHandler(catalog, options),
             new LoadHandler(catalog, given.QueryNodes),
             new PrewarmHandler(catalog, given.QueryNodes),

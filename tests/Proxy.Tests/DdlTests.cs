@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
@@ -216,6 +217,22 @@ public sealed class DdlTests
         Ok(await world.Service.CreateCollection(create, world.Call()));
         var alter = new AlterCollectionRequest { CollectionName = "c", Properties = { Pair(name, value) } };
         Refused(await world.Service.AlterCollection(alter, world.Call()), code, legacy);
+    }
+
+    [Fact]
+    public async Task Property_without_effect_is_logged_once()
+    {
+        const string rate = "collection.insertRate.max.mb", quota = "database.diskQuota.mb";
+        await using var world = new Harness();
+        var create = Create("c");
+        create.Properties.Add([Pair(rate, "1"), Pair("collection.ttl.seconds", "60"), Pair("owner", "ann")]);
+        Ok(await world.Service.CreateCollection(create, world.Call()));
+        var alter = new AlterCollectionRequest { CollectionName = "c", Properties = { Pair(rate, "2"), Pair("mmap.enabled", "true") } };
+        Ok(await world.Service.AlterCollection(alter, world.Call()));
+        Ok(await world.Service.CreateDatabase(new() { DbName = "d", Properties = { Pair(quota, "1") } }, world.Call()));
+
+        var warnings = world.Lines.Lines.Where(line => line.Level == LogLevel.Warning);
+        Assert.Equal([rate, "mmap.enabled", quota], warnings.Select(line => line.Text.Split('\'')[1]));
     }
 
     [Fact]

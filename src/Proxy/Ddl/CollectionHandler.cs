@@ -16,7 +16,8 @@ using WireSchema = MiniMilvus.Contracts.Wire.Schema.CollectionSchema;
 namespace MiniMilvus.Proxy.Ddl;
 
 /// <summary>Collections: create, drop, describe, list, rename, alter.</summary>
-internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validator, AnalyzerRules analyzers, ProxyOptions options)
+internal sealed class CollectionHandler(
+    Catalog catalog, SchemaValidator validator, AnalyzerRules analyzers, PropertyRules propertyRules, ProxyOptions options)
 {
     public async ValueTask<Status> CreateAsync(string database, CreateCollectionRequest request, CancellationToken ct)
     {
@@ -57,7 +58,7 @@ internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validat
             throw MiniMilvusException.Invalid($"consistency_level: expected 0 to 4, found {(int)request.ConsistencyLevel}");
         }
 
-        PropertyRules.Check(request.Properties.ToDictionary(), schema);
+        propertyRules.Check(request.Properties.ToDictionary(), schema);
         var consistency = PropertyRules.Consistency(properties) ?? (ConsistencyLevel)request.ConsistencyLevel;
         Catalog.RequireDatabase(snapshot, database);
         if (IsThereAlready(snapshot, database, schema, shards))
@@ -258,7 +259,7 @@ internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validat
             throw MiniMilvusException.Invalid("alter collection: expected properties to set or keys to delete, found neither");
         }
 
-        PropertyRules.Check(request.Properties.ToDictionary(), collection.Schema);
+        propertyRules.Check(request.Properties.ToDictionary(), collection.Schema);
         await catalog.ExecuteAsync(new AlterCollection(
             database, collection.Name, TimeZones.Checked(request.Properties.ToDictionary()), TimeZones.Deleted(request.DeleteKeys)), ct);
         return StatusMapper.Success();

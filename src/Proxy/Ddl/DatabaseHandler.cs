@@ -10,7 +10,7 @@ using MiniMilvus.Proxy.Values;
 namespace MiniMilvus.Proxy.Ddl;
 
 /// <summary>Databases: namespaces of collections.</summary>
-internal sealed class DatabaseHandler(Catalog catalog, SchemaValidator validator)
+internal sealed class DatabaseHandler(Catalog catalog, SchemaValidator validator, PropertyRules propertyRules)
 {
     public async ValueTask<Status> CreateAsync(CreateDatabaseRequest request, CancellationToken ct)
     {
@@ -22,7 +22,7 @@ internal sealed class DatabaseHandler(Catalog catalog, SchemaValidator validator
             throw MiniMilvusException.Conflict(ErrorReason.DatabaseAlreadyExists, $"database already exist: {request.DbName}");
         }
 
-        PropertyRules.CheckDatabase(request.Properties.ToDictionary());
+        propertyRules.CheckDatabase(request.Properties.ToDictionary());
         await catalog.ExecuteAsync(new CreateDatabase(request.DbName, TimeZones.Checked(request.Properties.ToDictionary())), ct);
         return StatusMapper.Success();
     }
@@ -40,7 +40,7 @@ internal sealed class DatabaseHandler(Catalog catalog, SchemaValidator validator
             throw MiniMilvusException.Invalid("alter database: expected properties to set or keys to delete, found neither");
         }
 
-        PropertyRules.CheckDatabase(request.Properties.ToDictionary());
+        propertyRules.CheckDatabase(request.Properties.ToDictionary());
         DatabaseRestrictions.Validate(request.Properties.ToDictionary());
         await catalog.ExecuteAsync(
             new AlterDatabase(name, TimeZones.Checked(request.Properties.ToDictionary()), TimeZones.Deleted(request.DeleteKeys)), ct);

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Globalization;
+using Microsoft.Extensions.Logging;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
@@ -7,13 +9,17 @@ using CoreSchema = MiniMilvus.Core.Schema.CollectionSchema;
 
 namespace MiniMilvus.Proxy.Ddl;
 
-/// <summary>Validates the properties of collections and databases. A value that would be ignored is an error.</summary>
-internal static class PropertyRules
+/// <summary>
+/// Validates the properties of collections and databases. One without effect is logged once, or rejected if results depend on it.
+/// </summary>
+internal sealed class PropertyRules(ILogger logger)
 {
     private const string Dynamic = "dynamicfield.enabled";
     private const string Isolation = "partitionkey.isolation";
 
-    public static void Check(IReadOnlyDictionary<string, string> properties, CoreSchema schema)
+    private readonly ConcurrentDictionary<string, bool> _logged = [];
+
+    public void Check(IReadOnlyDictionary<string, string> properties, CoreSchema schema)
     {
         RequireSupported(CompatibilityTable.CollectionProperty, properties);
         TimeToLive.Check(properties);
@@ -33,7 +39,7 @@ internal static class PropertyRules
         }
     }
 
-    public static void CheckDatabase(IReadOnlyDictionary<string, string> properties)
+    public void CheckDatabase(IReadOnlyDictionary<string, string> properties)
     {
         RequireSupported(CompatibilityTable.DatabaseProperty, properties);
         RequireInteger(properties, LoadProperties.DatabaseReplicas);
@@ -47,12 +53,17 @@ internal static class PropertyRules
         : throw MiniMilvusException.Invalid($"consistency_level: expected Strong, Session, Bounded or Eventually, found '{text}'");
 
     /// <summary>Switching an unsupported feature off is allowed.</summary>
-    private static void RequireSupported(string scope, IReadOnlyDictionary<string, string> properties)
+    private void RequireSupported(string scope, IReadOnlyDictionary<string, string> properties)
     {
         foreach (var (name, value) in properties)
         {
-            if (CompatibilityTable.Find(scope, name) is { Treatment: Treatment.Rejected } rule
-                && value.Length > 0 && !value.Equals("false", StringComparison.OrdinalIgnoreCase))
+            var rule = CompatibilityTable.Find(scope, name);
+            if (rule?.Treatment == Treatment.NoEffect && _logged.TryAdd(name, true))
+            {
+                Log.PropertyWithoutEffect(logger, name, rule.Note.Replace("**", "", StringComparison.Ordinal));
+            }
+
+            if (rule?.Treatment == Treatment.Rejected && value.Length > 0 && !value.Equals("false", StringComparison.OrdinalIgnoreCase))
             {
                 throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"{name} is not supported by this server. {rule.Note}");
             }
