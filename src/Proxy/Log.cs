@@ -47,6 +47,9 @@ internal static partial class Log
     [LoggerMessage(3015, LogLevel.Information, "Import {Import}: its {Rows} rows are visible")]
     public static partial void ImportCompleted(ILogger logger, long import, long rows);
 
+    [LoggerMessage(3008, LogLevel.Warning, "Import {Import} skipped columns that match no field: {Columns}")]
+    public static partial void ImportSkipped(ILogger logger, long import, IEnumerable<string> columns);
+
     [LoggerMessage(3016, LogLevel.Information, "Import {Import} failed, and none of its rows is visible: {Reason}")]
     public static partial void ImportFailed(ILogger logger, long import, string reason);
 

@@ -66,6 +66,25 @@ public sealed class ImportTests(RestServer server) : IClassFixture<RestServer>
     }
 
     [Theory]
+    [InlineData("false", """["titel","note"]""")]
+    [InlineData("true", null)]
+    public async Task Job_names_the_columns_that_it_skips(string isDynamic, string? expected)
+    {
+        await server.GetAsync("collections/create", $$"""
+            {"collectionName": "skips_{{isDynamic}}", "schema": {"enableDynamicField": {{isDynamic}}, "fields": [
+                {"fieldName": "id", "dataType": "Int64", "isPrimary": true},
+                {"fieldName": "v", "dataType": "FloatVector", "elementTypeParams": {"dim": 2} }]} }
+            """);
+        await File.WriteAllTextAsync(PathOf("skips.csv"), ";ID;v;titel\n0;1;[1, 2];a");
+        await File.WriteAllTextAsync(PathOf("skips.json"), """[{"id": 2, "v": [1, 2], "titel": "b"}, {"id": 3, "v": [1, 2], "note": 1}]""");
+
+        var end = await ImportAsync($"skips_{isDynamic}", """["skips.csv"], ["skips.json"]""");
+
+        Assert.Equal(3, end.GetProperty("importedRows").GetInt32());
+        Assert.Equal(expected, end.TryGetProperty("skippedColumns", out var skipped) ? skipped.GetRawText() : null);
+    }
+
+    [Theory]
     [InlineData(",", "")]
     [InlineData(";", "NULL")]
     public async Task Csv_files_have_vectors_and_documents_as_json_in_their_cells(string separator, string none)

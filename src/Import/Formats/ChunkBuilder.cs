@@ -54,6 +54,10 @@ internal sealed class ChunkBuilder(ImportFields fields)
         {
             _keys.Add((name, value));
         }
+        else
+        {
+            fields.Skip(name);
+        }
     }
 
     /// <param name="bytes">The approximate size of the row.</param>
@@ -93,7 +97,7 @@ internal sealed class ChunkBuilder(ImportFields fields)
             return null;
         }
 
-        return new RowChunk(RowColumn.ToWire(_columns, fields.HasDynamicField ? _dynamic : null), Count);
+        return new RowChunk(RowColumn.ToWire(_columns, fields.HasDynamicField ? _dynamic : null), Count) { Skipped = fields.Skipped };
     }
 
     private void AddNull(int field)

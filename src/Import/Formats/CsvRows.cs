@@ -40,7 +40,7 @@ internal sealed class CsvRows : IRowSource
         int[] matches;
         try
         {
-            matches = fields.Match(header.Names);
+            matches = fields.HasDynamicField ? fields.Match(header.Names) : fields.MatchAny(header.Names);
         }
         catch (FormatException e)
         {

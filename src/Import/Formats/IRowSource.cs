@@ -3,7 +3,11 @@ using MiniMilvus.Contracts.Wire.Schema;
 namespace MiniMilvus.Import.Formats;
 
 /// <summary>Consecutive rows of a file, in the columnar form of an insert request.</summary>
-internal sealed record RowChunk(IReadOnlyList<FieldData> Columns, int Rows);
+internal sealed record RowChunk(IReadOnlyList<FieldData> Columns, int Rows)
+{
+    /// <inheritdoc cref="ImportFields.Skipped"/>
+    public IReadOnlyList<string> Skipped { get; init; } = [];
+}
 
 /// <summary>
 /// Reads the rows of a file, or of a group of files with one field each, holding one chunk at a time. An error in a row is Invalid, and

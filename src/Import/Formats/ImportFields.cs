@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Import.Rows;
 using MiniMilvus.Import.Values;
@@ -10,6 +11,9 @@ internal sealed class ImportFields
 {
     /// <summary>The index for a column that matches no field.</summary>
     public const int None = -1;
+
+    /// <summary>Each row of a JSON file can have other keys, and the names are stored in the job's record.</summary>
+    public const int SkippedMax = 32;
 
     private readonly CollectionSchema _schema;
     private readonly FieldSchema[] _fields;
@@ -34,6 +38,9 @@ internal sealed class ImportFields
     }
 
     public TextNumbers Numbers { get; }
+
+    /// <summary>The first of the columns whose values are not stored.</summary>
+    public ImmutableArray<string> Skipped { get; private set; } = [];
 
     public bool HasDynamicField => _schema.EnableDynamicField;
 
@@ -81,10 +88,23 @@ internal sealed class ImportFields
         return matches;
     }
 
-    /// <summary>Like <see cref="Match"/>, but at least one name must match.</summary>
-    public int[] MatchAny(IReadOnlyList<string> names) => Match(names) is var matches && matches.Any(m => m != None)
-        ? matches
-        : throw new FormatException($"expected the names of fields ({Names}), found {FileValue.Shorten(string.Join(", ", names))}");
+    /// <summary>Like <see cref="Match"/>, but at least one name must match, and the others are skipped.</summary>
+    public int[] MatchAny(IReadOnlyList<string> names)
+    {
+        var matches = Match(names);
+        names.Where((_, i) => matches[i] == None).ToList().ForEach(Skip);
+        return matches.Any(m => m != None)
+            ? matches
+            : throw new FormatException($"expected the names of fields ({Names}), found {FileValue.Shorten(string.Join(", ", names))}");
+    }
+
+    public void Skip(string column)
+    {
+        if (Skipped.Length < SkippedMax && FileValue.Shorten(column) is { Length: > 0 } name && !Skipped.Contains(name))
+        {
+            Skipped = Skipped.Add(name);
+        }
+    }
 
     /// <summary>Empty columns by field index. The dynamic field, which comes last, has none.</summary>
     public RowColumn[] NewColumns() => RowColumn.For(_schema);

@@ -119,6 +119,8 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
     public static int ProgressOf(ImportRecord import, ImportFile file) =>
         import.State == ImportState.Completed ? 100 : (int)(100 * file.BytesRead / Math.Max(1, file.Bytes));
 
+    public static List<string> SkippedColumnsOf(IEnumerable<ImportFile> files) => [.. files.SelectMany(f => f.SkippedColumns ?? [])];
+
     private static IEnumerable<ImportRecord> ImportsOf(CatalogSnapshot snapshot, string database, string name)
     {
         Catalog.RequireDatabase(snapshot, database);
@@ -149,6 +151,11 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
         Add("partition", import.Partition);
         Add("files", string.Join(',', import.Files.SelectMany(f => f.Paths)));
         Add("progress_percent", ProgressOf(import).ToString(CultureInfo.InvariantCulture));
+        if (SkippedColumnsOf(import.Files) is [_, ..] skipped)
+        {
+            Add("skipped_columns", string.Join(',', skipped));
+        }
+
         if (import.Reason.Length > 0)
         {
             Add("failed_reason", import.Reason);

@@ -72,6 +72,7 @@ internal sealed class ImportJob(
         var (rows, writing) = (0L, Task.CompletedTask);
         try
         {
+            var listed = ImportHandler.SkippedColumnsOf(Files.Take(at));
             await using var source = await OpenAsync(Files[at].Paths, ct);
             while (await RowSources.ReadAsync(source, rows, ct) is { } chunk)
             {
@@ -80,7 +81,8 @@ internal sealed class ImportJob(
                 Report(at, Files[at] with { Rows = rows });
                 writing = writer.WriteAsync(writes, ct);
                 rows += chunk.Rows;
-                Report(at, Files[at] with { BytesRead = source.BytesRead });
+                var skipped = chunk.Skipped.Except(listed).Take(ImportFields.SkippedMax - listed.Count).ToImmutableArray();
+                Report(at, Files[at] with { BytesRead = source.BytesRead, SkippedColumns = skipped.IsEmpty ? null : skipped });
             }
 
             await writing;

@@ -278,6 +278,10 @@ internal sealed class ImportRunner(
         if (failure is null)
         {
             Log.ImportCompleted(logger, import.Id, files.Sum(f => f.Rows));
+            if (ImportHandler.SkippedColumnsOf(files) is [_, ..] skipped)
+            {
+                Log.ImportSkipped(logger, import.Id, skipped);
+            }
         }
         else
         {

@@ -44,6 +44,14 @@ public sealed class NumpyRowsTests
         pattern, (await Assert.ThrowsAsync<MiniMilvusException>(() => new ImportReader($"c:{type}").ReadAsync(("c.npy", file)))).Message);
 
     [Fact]
+    public async Task File_without_a_field_is_named_as_skipped_despite_a_dynamic_field()
+    {
+        var file = ImportReader.Numpy("<i8", "1,", 7L);
+        await using var source = await new ImportReader("id:Int64 $meta").OpenAsync(("id.npy", file), ("other.npy", file));
+        Assert.Equal(["other"], (await source.ReadAsync(default))!.Skipped);
+    }
+
+    [Fact]
     public async Task Files_that_match_no_field_are_skipped_unless_none_matches()
     {
         var reader = new ImportReader("id:Int64");

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace MiniMilvus.Core.Catalog;
 
@@ -14,4 +15,8 @@ public sealed record ImportFile(ImmutableArray<string> Paths)
 
     /// <summary>Rows that were read and written.</summary>
     public long Rows { get; init; }
+
+    /// <summary>Its columns that are not stored, except those that an earlier file of the import lists. Null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<string>? SkippedColumns { get; init; }
 }

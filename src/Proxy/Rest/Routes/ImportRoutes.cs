@@ -87,6 +87,13 @@ internal static class ImportRoutes
             json.WriteNumber("importedRows", import.State == ImportState.Failed ? 0 : import.Files.Sum(f => f.Rows));
             json.WriteNumber("totalRows", import.Files.Sum(f => f.Rows));
             json.WriteNumber("fileSize", import.Files.Sum(f => f.Bytes));
+            if (ImportHandler.SkippedColumnsOf(import.Files) is [_, ..] skipped)
+            {
+                json.WriteStartArray("skippedColumns");
+                skipped.ForEach(json.WriteStringValue);
+                json.WriteEndArray();
+            }
+
             json.WriteStartArray("details");
             foreach (var file in import.Files)
             {
