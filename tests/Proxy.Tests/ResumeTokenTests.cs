@@ -46,6 +46,35 @@ public sealed class ResumeTokenTests
         Assert.Equal([new LogPosition(1, 16)], token.HeldPositions);
     }
 
+    [Fact]
+    public void Golden_token_with_a_mark_is_written_and_read()
+    {
+        const string golden = "mm1B2SsAgUBeAMBCAEBKgIAAWsJKAJuAQsBARABaQEBDPrliZY";
+        var token = ResumeToken.Decode("mm1B2SsAgUBeAMBCAEBKgIAAWsJKAJuAQsBARAl10e9", s_collection);
+        Assert.Equal(golden, (token with { Marks = [new(new(105), [new(1, 12)])] }).Encode());
+        Assert.Equal([new LogPosition(1, 12)], ResumeToken.Decode(golden, s_collection).HeldPositions);
+    }
+
+    [Fact]
+    public void Token_holds_the_inserts_of_one_to_two_windows_however_often_it_is_resumed() // (C5)
+    {
+        const int window = 10, lastInsert = 100;
+        var token = s_token with { Imports = [] };
+        for (var second = 1; second <= lastInsert + window; second++)
+        {
+            var at = Timestamp.FromUnixMilliseconds(second * 1000);
+            token = ResumeToken.Decode(token.Encode(), s_collection) with { Positions = [new(1, second)] };
+            token = second <= lastInsert ? token.WithInsert(at, TimeSpan.FromSeconds(window)) : token;
+            token = token.MovedTo(at, TimeSpan.FromSeconds(window));
+
+            var oldestNeeded = second - window < lastInsert ? Math.Max(1, second - window + 1) : second;
+            Assert.InRange(token.HeldPositions.Single().Entry, oldestNeeded - window, oldestNeeded);
+            Assert.InRange(token.Marks.Length, 0, 2);
+        }
+
+        Assert.Empty(token.Marks);
+    }
+
     [Theory]
     [InlineData(long.MinValue, null)]
     [InlineData(0, null)]

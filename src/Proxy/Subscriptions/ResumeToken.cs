@@ -16,6 +16,9 @@ namespace MiniMilvus.Proxy.Subscriptions;
 /// <param name="Positions">Where to read its rows again. Empty if they were truncated before the stream started.</param>
 internal sealed record PendingImport(PartitionId Part, ImmutableArray<LogPosition> Positions);
 
+/// <summary>Where to read the inserts above a tick again.</summary>
+internal sealed record InsertMark(Timestamp After, ImmutableArray<LogPosition> Positions);
+
 /// <summary>The whole state of a stream after one event, so any proxy can continue it (C2). See docs/formats/subscription.md.</summary>
 /// <param name="CreatedAt">Of the collection. Collections of different deployments can have the same id.</param>
 /// <param name="Tick">Every commit up to this tick has been delivered.</param>
@@ -58,9 +61,15 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
     /// <summary>Default in a version 1 token.</summary>
     public ImmutableArray<PendingImport> Imports { get; init; }
 
+    /// <summary>Oldest first. They cover the delivered inserts that a later delete by expression may have overlapped.</summary>
+    public ImmutableArray<InsertMark> Marks { get; init; } = [];
+
     /// <summary>The stream needs each log from here (C5).</summary>
     public IEnumerable<LogPosition> HeldPositions => Imports.IsDefault ? Positions
-        : Positions.Select((own, i) => Imports.Where(p => !p.Positions.IsEmpty).Select(p => p.Positions[i]).Append(own).Min());
+        : Positions.Select((own, i) => EarlierPositions.Select(earlier => earlier[i]).Append(own).Min());
+
+    private IEnumerable<ImmutableArray<LogPosition>> EarlierPositions =>
+        Imports.Select(import => import.Positions).Concat(Marks.Select(mark => mark.Positions)).Where(positions => !positions.IsEmpty);
 
     /// <summary>The timestamp at which the stream is reading from the query nodes, if it is.</summary>
     public Timestamp? ScannedAt => IsInSnapshot || ScanPartition != default ? Tick : null;
@@ -76,12 +85,32 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
 
     public bool IsAfter(ResumeToken other) => Tick != other.Tick ? Tick > other.Tick : Sequence > other.Sequence;
 
+    /// <summary>Records an insert at <see cref="Positions"/>. Marks are at least one window apart, so there are few of them.</summary>
+    /// <param name="window">The longest time from the evaluation of a delete to its commit.</param>
+    public ResumeToken WithInsert(Timestamp at, TimeSpan window) => this with
+    {
+        LastInsert = at,
+        Marks = Marks is [.., var last] && last.After > LastInsert.Minus(window) ? Marks : Marks.Add(new(LastInsert, Positions)),
+    };
+
+    /// <summary>Advances to a later tick, and drops each mark whose inserts have all left the window.</summary>
+    public ResumeToken MovedTo(Timestamp tick, TimeSpan window)
+    {
+        var marks = Marks;
+        while (!marks.IsEmpty && (marks is [_, var next, ..] ? next.After : LastInsert) <= tick.Minus(window))
+        {
+            marks = marks.RemoveAt(0);
+        }
+
+        return this with { Tick = tick, MessagesDone = 0, Marks = marks };
+    }
+
     public string Encode()
     {
         const int numberBytesMax = 10, stackBytes = 512;
         var text = ScanKey?.Text ?? "";
         var textBytes = Encoding.UTF8.GetByteCount(text);
-        var numbers = 16 + ((2 + (2 * Positions.Length)) * (Imports.IsDefault ? 1 : 1 + Imports.Length));
+        var numbers = 17 + ((2 + (2 * Positions.Length)) * (Imports.IsDefault ? 1 : 1 + Imports.Length + Marks.Length));
         var bytesMax = (numbers * numberBytesMax) + textBytes + sizeof(uint);
         var bytes = bytesMax <= stackBytes ? stackalloc byte[stackBytes] : new byte[bytesMax]; // Every event has a token.
         var length = WriteNumbers(
@@ -97,6 +126,13 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
             {
                 length += WriteNumbers(bytes[length..], import.Part.Value);
                 length += WritePositions(bytes[length..], import.Positions);
+            }
+
+            length += Marks.IsEmpty ? 0 : WriteNumbers(bytes[length..], Marks.Length);
+            foreach (var mark in Marks)
+            {
+                length += WriteNumbers(bytes[length..], (long)mark.After.Value);
+                length += WritePositions(bytes[length..], mark.Positions);
             }
         }
 
@@ -181,11 +217,12 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
                     RowsDone = Next(),
                     LastInsert = new((ulong)Next()),
                     Imports = NextList(() => new PendingImport(new(Next()), NextPositions())),
+                    Marks = reader.BaseStream.Position < length ? NextList(() => new InsertMark(new((ulong)Next()), NextPositions())) : [],
                 };
             }
 
             return token.Checksum(bytes.AsSpan(0, length)) == BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(length))
-                && (token.Imports.IsDefault || token.Imports.All(p => p.Positions.IsEmpty || p.Positions.Length == token.Positions.Length))
+                && (token.Imports.IsDefault || token.EarlierPositions.All(earlier => earlier.Length == token.Positions.Length))
                 ? token
                 : null;
 

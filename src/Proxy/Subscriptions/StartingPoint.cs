@@ -42,6 +42,9 @@ internal sealed class StartingPoint(Catalog catalog, ITimestampOracle oracle, Su
             pending.Add(new(import.Parts[0], await FindPositionsAsync(import.RequestedAt, collection, ct)));
         }
 
+        // A delete may be running already. The log is retained from the checkpoints, which seldom pass its evaluation before it commits.
+        var flushed = collection.Channels.Max(shard => snapshot.CheckpointOf(shard)?.Tick ?? Timestamp.Zero);
+        start = flushed < start.Tick ? start with { Marks = [new(flushed, await FindPositionsAsync(flushed, collection, ct))] } : start;
         return start with { Imports = pending.ToImmutable(), Timeline = snapshot.Timeline, Revision = snapshot.HistoryRevision };
     }
 

@@ -64,7 +64,10 @@ internal sealed class SubscriptionHandler(
         try
         {
             var (history, scanner) = (new LogHistory(Merge), new RowScanner(retriever, changes, sources.Room, options));
-            var deletes = new RacingDeletes(start.Tick, history, starts, changes, scanner);
+            var deletes = new RacingDeletes(start.Tick, history, starts, changes, scanner)
+            {
+                Window = options.ReadTimeout + options.AppendTimeout,
+            };
             await new ChangeStream(start, merge, changes, history, scanner, deletes, output)
                 .RunAsync(startsNow: !isResumed && !request.HasTimestamp, ct);
         }

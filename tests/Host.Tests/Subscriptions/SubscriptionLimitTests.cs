@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
@@ -6,6 +7,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Proxy.Subscriptions;
 using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 
 namespace MiniMilvus.Host.Tests.Subscriptions;
@@ -14,15 +16,21 @@ namespace MiniMilvus.Host.Tests.Subscriptions;
 public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
 {
     private readonly SubscriptionServer _server;
+    private readonly ConcurrentDictionary<string, LogPosition> _truncated = [];
     private Func<LogEvent, Task> _beforeQueryNode = _ => Task.CompletedTask;
-    private int _truncations;
 
     public SubscriptionLimitTests() =>
         _server = new() { Hooks = new() { Stations = this, QueryLog = log => new DelayedLog(log, found => _beforeQueryNode(found)) } };
 
     bool IStationSink.IsEnabled => true;
 
-    void IStationSink.Emit(in StationEvent value) => Interlocked.Add(ref _truncations, value.Station == Station.LogTruncated ? 1 : 0);
+    void IStationSink.Emit(in StationEvent value)
+    {
+        if (value.Station == Station.LogTruncated)
+        {
+            _truncated[value.Channel] = value.Position;
+        }
+    }
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -63,7 +71,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         await _server.WriteAsync("insert", "c", 2, [2]);
         await _server.PostAsync("collections/flush", new { collectionName = "c" });
         await _server.PostAsync("collections/release", new { collectionName = "c" });
-        await SubscriptionServer.UntilAsync(() => Task.FromResult(Volatile.Read(ref _truncations) > 0));
+        await SubscriptionServer.UntilAsync(() => Task.FromResult(!_truncated.IsEmpty));
         await reader.UntilAsync(await _server.NowAsync());
         await _server.Server.DisposeAsync();
         var ended = await Record.ExceptionAsync(async () => Assert.True((await reader.FailureAsync()).Status.Retriable));
@@ -139,19 +147,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         await _server.CreateAsync("c", shards: 1);
         await _server.WriteAsync("insert", "c", 1, [1, 2]);
         (await _server.FollowAsync("c", "holds_the_log")).Dispose();
-        await _server.RestartAsync(); // No stream may request ticks from here on.
-        await _server.LoadedAsync("c");
-        await _server.PostAsync("entities/query", new { collectionName = "c", filter = "v == 1", consistencyLevel = "Strong" });
-        var start = await _server.NowAsync();
-
-        // The query node answers the delete's read at its tick. The write is in the log by then, but not applied.
-        var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task? write = null;
-        _beforeQueryNode = found => found.Message is { Body: DeleteBody or InsertBody } ? deleted.Task
-            : found.Tick.Tick.Value > start ? write ??= _server.WriteAsync(verb, "c", 2, [2])
-            : Task.CompletedTask;
-        await _server.DeleteAsync("c", "v == 1");
-        deleted.SetResult();
+        var start = await DeleteAsync(meanwhile: () => _server.WriteAsync(verb, "c", 2, [2]));
         await _server.PostAsync("collections/truncate", new { collectionName = "c" });
 
         var events = await _server.ReadAsync(new() { CollectionName = "c", Timestamp = start });
@@ -160,6 +156,40 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         {
             Assert.Equal(Lines(events.Skip(i + 1)), Lines(await _server.ReadAsync(new() { CollectionName = "c", Token = change.Token })));
         }
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Subscription_that_stops_or_starts_within_a_delete_keeps_its_position(bool startsBefore) // (C5)
+    {
+        var truncationInterval = TimeSpan.FromHours(1);
+        await StartAsync(options => options with
+        {
+            Proxy = options.Proxy with { SubscriptionResumeWindow = TimeSpan.Zero },
+            StreamingNode = new() { TruncationInterval = truncationInterval, TailBufferBytes = 1 },
+        });
+        await _server.CreateAsync("c", shards: 1);
+        await _server.WriteAsync("insert", "c", 1, [1, 2]);
+        (startsBefore ? await _server.FollowAsync("c", "s") : null)?.Dispose();
+        await DeleteAsync(meanwhile: async () =>
+        {
+            await _server.WriteAsync("insert", "c", 2, [2]);
+            await _server.WriteAsync("insert", "c", 2, [3]);
+            using var reader = _server.Subscribe(new() { CollectionName = "c", Subscription = "s" });
+            await reader.UntilAsync(await _server.NowAsync());
+            await _server.PostAsync("subscriptions/acknowledge", new { collectionName = "c", subscriptionName = "s", reader.Token });
+        });
+        await _server.PostAsync("collections/flush", new { collectionName = "c" });
+        await _server.PostAsync("collections/release", new { collectionName = "c" });
+
+        truncationInterval = TimeSpan.FromMilliseconds(20);
+        await _server.RestartAsync();
+        var log = (await _server.Milvus.DescribeCollectionAsync(new() { CollectionName = "c" })).PhysicalChannelNames[0];
+        var stored = (await _server.Client.ListSubscriptionsAsync(new() { CollectionName = "c" })).Subscriptions[0];
+        var held = ResumeToken.TryDecode(stored.Token)!.HeldPositions.Single();
+        await SubscriptionServer.UntilAsync(() => Task.FromResult(_truncated.GetValueOrDefault(log) >= held));
+
+        var events = await _server.ReadAsync(new() { CollectionName = "c", Subscription = "s" });
+        Assert.Equal(["delete 1", "delete 2", "insert 2=2"], Lines(events));
     }
 
     [Fact]
@@ -261,6 +291,26 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         async Task<IEnumerable<string>> NamesAsync(string login) =>
             (await _server.Client.ListSubscriptionsAsync(new() { CollectionName = "c" }, SubscriptionServer.Login(login)))
             .Subscriptions.Select(s => s.Name);
+    }
+
+    /// <summary>Deletes by expression, and writes between its evaluation and its commit.</summary>
+    /// <returns>A timestamp before both.</returns>
+    private async Task<ulong> DeleteAsync(Func<Task> meanwhile)
+    {
+        await _server.RestartAsync(); // No stream may request ticks from here on.
+        await _server.LoadedAsync("c");
+        await _server.PostAsync("entities/query", new { collectionName = "c", filter = "v == 1", consistencyLevel = "Strong" });
+        var start = await _server.NowAsync();
+
+        // The query node answers the delete's read at its tick. The write is in the log by then, but not applied.
+        var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task? write = null;
+        _beforeQueryNode = found => found.Message is { Body: DeleteBody or InsertBody } ? deleted.Task
+            : found.Tick.Tick.Value > start ? write ??= meanwhile()
+            : Task.CompletedTask;
+        await _server.DeleteAsync("c", "v == 1");
+        deleted.SetResult();
+        return start;
     }
 
     private Task StartAsync(Func<HostOptions, HostOptions> configure)

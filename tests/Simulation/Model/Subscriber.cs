@@ -7,14 +7,13 @@ namespace MiniMilvus.Simulation.Model;
 
 /// <summary>
 /// Keeps a copy of a collection from its change stream, and compares it with the model at every watermark. It resumes from its last token
-/// on any proxy. With a name, it starts before the first write and must keep its position. Without one, it starts from snapshots.
+/// on any proxy. With a name, it starts before the first write and must never lose its position. Without one, it starts from snapshots.
 /// </summary>
 internal sealed class Subscriber(SimWorld world, CollectionModel model, string name)
 {
     private readonly SortedDictionary<long, long> _rows = [];
     private string? _token;
     private ulong _timestamp;
-    private long _receivedAt;
 
     public ulong Watermark { get; private set; }
 
@@ -69,9 +68,8 @@ internal sealed class Subscriber(SimWorld world, CollectionModel model, string n
         if (response.Status is { Code: not 0 } failure)
         {
             world.Log.Add($"subscriber '{name}' of {model.Name}: {failure.Reason}");
-            if (response.TooOld && (name == "" || IsWithinDelete(failure.Reason)))
+            if (response.TooOld && name == "")
             {
-                name = "";
                 StartOver();
             }
             else if (!failure.Retriable)
@@ -88,12 +86,6 @@ internal sealed class Subscriber(SimWorld world, CollectionModel model, string n
         }
     }
 
-    /// <summary>A delete by expression needs the log from its evaluation onward, but C5 holds it only from the position.</summary>
-    private bool IsWithinDelete(string reason) =>
-        (reason.Contains("compaction has removed", StringComparison.Ordinal) || reason.Contains("with a delete", StringComparison.Ordinal))
-        && model.Keys.Values.SelectMany(key => key.Writes)
-            .Any(w => w.Value is null && w.Op.BeganAt < _receivedAt && (w.Op.Outcome != Outcome.Done || w.Op.Tick >= _timestamp));
-
     private void Apply(Event change)
     {
         var what = $"{change.Op} at {change.Timestamp} for subscriber '{name}'";
@@ -102,7 +94,7 @@ internal sealed class Subscriber(SimWorld world, CollectionModel model, string n
             world.Violations.Add("C1 events are in timestamp order", $"{what} follows {_timestamp} and the watermark {Watermark}");
         }
 
-        (_token, _timestamp, _receivedAt) = (change.Token, change.Timestamp, model.Now());
+        (_token, _timestamp) = (change.Token, change.Timestamp);
         Happened.Shared.Add(change.Resumed ? Happened.SubscriberResumed
             : change is { Source: Event.Types.Source.Snapshot, RowCount: > 0 } ? Happened.SnapshotStreamed : "a change was delivered");
         foreach (var (key, value) in model.RowsOf(change.Fields))

@@ -184,7 +184,7 @@ internal sealed class ChangeStream(
 
         if (commit.Messages.Any(message => message.Body is InsertBody))
         {
-            _token = _token with { LastInsert = at };
+            _token = _token.WithInsert(at, deletes.Window);
             deletes.RememberInsert(at, _token.Positions);
         }
 
@@ -206,7 +206,7 @@ internal sealed class ChangeStream(
             return;
         }
 
-        var (keys, spared) = await deletes.ResolveAsync(delete, at, ct);
+        var (keys, spared) = await deletes.ResolveAsync(delete, at, _token.Marks, ct);
         await SendRowsAsync(header, new RowBatch(keys.Field, [keys]), _token.RowsDone, end => _token with { RowsDone = end }, at, ct);
         await SendHistoryAsync(spared, keys.Count, Source.Log, at, ct);
     }
@@ -291,5 +291,5 @@ internal sealed class ChangeStream(
         return isNew;
     }
 
-    private void MoveTo(Timestamp tick) => _token = tick > _token.Tick ? _token with { Tick = tick, MessagesDone = 0 } : _token;
+    private void MoveTo(Timestamp tick) => _token = tick > _token.Tick ? _token.MovedTo(tick, deletes.Window) : _token;
 }

@@ -18,6 +18,9 @@ internal sealed class RacingDeletes(Timestamp since, LogHistory history, Startin
 
     private readonly Queue<(Timestamp Tick, ImmutableArray<LogPosition> Positions)> _inserts = new();
 
+    /// <summary>The longest time from the evaluation of a delete to its commit. Tokens hold the log that far back (C5).</summary>
+    public required TimeSpan Window { get; init; }
+
     public void RememberInsert(Timestamp tick, ImmutableArray<LogPosition> positions)
     {
         _inserts.Enqueue((tick, positions));
@@ -26,14 +29,18 @@ internal sealed class RacingDeletes(Timestamp since, LogHistory history, Startin
 
     /// <summary>Requires an insert between the evaluation and the delete.</summary>
     public async ValueTask<(Column Deleted, IAsyncEnumerable<WrittenRows> Spared)> ResolveAsync(
-        DeleteBody delete, Timestamp at, CancellationToken ct)
+        DeleteBody delete, Timestamp at, ImmutableArray<InsertMark> marks, CancellationToken ct)
     {
         var keys = RowEvents.KeysOf(delete.Keys).ToHashSet();
         var partitions = changes.PartitionsAt(at).Select(p => p.Id).Where(delete.Partition.Covers).ToHashSet();
         var from = delete.MatchedAt >= since
             ? _inserts.First(insert => insert.Tick > delete.MatchedAt).Positions
-            : await starts.FindPositionsAsync(delete.MatchedAt, changes.Collection, ct);
-        if (await history.FindRowsAsync(from, delete.MatchedAt, new Timestamp(at.Value - 1), IsSpared, ct) is not { } spared)
+            : marks.LastOrDefault(mark => mark.After <= delete.MatchedAt)?.Positions ?? [];
+
+        // The log may reach back far enough even if the token has no mark, or the limit in bytes has overtaken it.
+        var spared = await FindSparedAsync(from)
+            ?? await FindSparedAsync(await starts.FindPositionsAsync(delete.MatchedAt, changes.Collection, ct));
+        if (spared is null)
         {
             return await scanner.HasAnyAsync(partitions, delete.Keys, at, ct)
                 ? throw ResumeToken.TooOld("the log no longer has the writes that were concurrent with a delete")
@@ -50,6 +57,9 @@ internal sealed class RacingDeletes(Timestamp since, LogHistory history, Startin
 
         int[] deleted = [.. RowEvents.KeysOf(delete.Keys).Index().Where(key => keys.Contains(key.Item)).Select(key => key.Index)];
         return (delete.Keys.Take(deleted), spared);
+
+        ValueTask<IAsyncEnumerable<WrittenRows>?> FindSparedAsync(ImmutableArray<LogPosition> positions) =>
+            history.FindRowsAsync(positions, delete.MatchedAt, new Timestamp(at.Value - 1), IsSpared, ct);
 
         bool IsSpared(PartitionId partition, PrimaryKey key) => keys.Contains(key) && partitions.Contains(partition.Whole)
             && (!partition.IsPart || changes.Imports.Find(partition) is { VisibleAt.Value: > 0 } import && import.VisibleAt < at);
