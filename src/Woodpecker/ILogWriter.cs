@@ -45,6 +45,6 @@ public partial interface ILogWriter : IAsyncDisposable
     /// <summary>The first failure, or null if the writer is running or was closed cleanly.</summary>
     Exception? Failure { get; }
 
-    /// <summary>Whether queued entries cannot become durable until there is space in the bucket.</summary>
+    /// <summary>Whether queued entries cannot become durable until there is space in the bucket or the metadata store.</summary>
     bool IsWaitingForSpace => false;
 }

@@ -52,7 +52,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
         _logger = logger ?? NullLogger.Instance;
         _tailCacheQuota = options.NewQuota(options.TailBytesTotalMax);
         _epochWatch = new EpochWatch(metadata, _logs, options, time);
-        _admission = new WriteAdmission(options, _backend, _logs, time);
+        _admission = new WriteAdmission(options, _backend, metadata.Space, _logs, time);
         _compaction = CompactionLoop.TryCreate(_backend, metadata, _logs, options, time);
         (_leases, _remoteReaders) = (new ReaderLeases(metadata, _logs, options, time), new RemoteReaders(metadata, options, time));
         _garbageCollector = new SegmentGarbageCollector(_backend, metadata, OldestSegmentInUseAsync, options, time);
@@ -189,7 +189,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             var queue = new EntryQueue(log, _options, _backend, _admission, flushRate, _time, start);
             var watchdog = new StorageWatchdog(log, term, _options.StepTimeMax, _time)
             {
-                IsWaitingForSpace = () => _backend.IsWaitingForSpace,
+                IsWaitingForSpace = () => _admission.IsWaitingForSpace,
             };
             var persister = new GroupPersister(log, guard, _stations);
             var commit = new GroupCommit(

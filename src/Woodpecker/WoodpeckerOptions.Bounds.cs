@@ -39,7 +39,7 @@ public sealed partial record WoodpeckerOptions : IValidatableObject
     internal Retry ObjectRetry(TimeProvider time) =>
         new(time, ObjectRetryDelay, ObjectRetryDelayMax > ObjectRetryDelay ? ObjectRetryDelayMax : ObjectRetryDelay, ObjectAttemptsMax);
 
-    /// <summary>Whether a writer outlasts a full bucket. The server sets this, and bounds the waits of its clients itself.</summary>
+    /// <summary>Whether a writer outlasts a full bucket or metadata store. The server sets this, and bounds its clients' waits.</summary>
     internal bool WaitsForSpace { get; init; }
 
     /// <summary>Throws Invalid if a required value is not positive, which would make the log hang.</summary>

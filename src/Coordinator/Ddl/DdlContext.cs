@@ -147,9 +147,7 @@ internal sealed class DdlContext(IMetaStore meta, IStreamingClient streaming, II
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.Fenced or ErrorKind.OutcomeUnknown
             || (e.Kind == ErrorKind.Corrupted && collection.State != DdlState.Creating)) // Such a creation is rolled back.
         {
-            var cause = e.Kind == ErrorKind.Corrupted ? e.Message
-                : e.Reason == ErrorReason.DiskFull ? "the disk is full"
-                : "a log or a store is unavailable";
+            var cause = e.Kind == ErrorKind.Corrupted || e.Reason == ErrorReason.DiskFull ? e.Message : "a log or a store is unavailable";
             throw new MiniMilvusException(isRepeatable ? e.Kind : ErrorKind.OutcomeUnknown, e.Reason,
                 $"collection '{collection.Name}': {cause}; the operation is recorded and will be completed later", e);
         }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Woodpecker;
 
 namespace MiniMilvus.Engine.ClusterView;
@@ -29,6 +30,11 @@ internal sealed record ProcessFaults(long Timeline, FaultReport[] Faults)
         else if (host.StreamingNode is not null && node.Data.Log is WoodpeckerEngine { Backend.Headroom.Rejection: not null })
         {
             yield return FaultReport.OfWrites("disk", "the disk is full", "free space, or drop data");
+        }
+
+        if (node.Stores.Etcd is { IsFull: true })
+        {
+            yield return FaultReport.OfWrites("etcd", OwnedMetaStore.Full, EtcdErrors.FullAdvice);
         }
 
         foreach (var fault in host.StreamingNode?.Rejections ?? [])

@@ -73,7 +73,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
         var view = new LeaderView(address, ownership, catalog, stores, history, peers, Report, time);
         _local = new(async () => BrokenLinks.AddTo(await view.TakeAsync(), health), time);
         Receive = report => health.Report(report) is var verdict && ownership is not OwnerLease { IsHeld: false }
-            ? verdict
+            ? verdict ?? Health?.WarningFor(report)
             : throw MiniMilvusException.Unavailable($"the coordinator at {address} has not renewed its lease");
         return new ClusterMetrics(ReadAsync);
     }

@@ -1,5 +1,6 @@
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Woodpecker.LogStore;
@@ -33,6 +34,9 @@ internal sealed class ProcessHealth(HostOptions options, long id, string address
 
     /// <summary>Null for local storage.</summary>
     public required ProbedBucket? Bucket { get; init; }
+
+    /// <inheritdoc cref="Stores.Etcd"/>
+    public required OwnedMetaStore? Etcd { get; init; }
 
     public required Func<IEnumerable<StoreStatus>> LogStores { get; init; }
 
@@ -71,11 +75,17 @@ internal sealed class ProcessHealth(HostOptions options, long id, string address
             }
 
             var callee = catalog.Current.Sessions.Values.Where(s => s.Exclusion is null).Select(Peer.Of).FirstOrDefault(broken.Contains);
-            return new(true, callee is not null ? $"cannot reach {callee}" : Bucket is { IsFull: true } ? "the bucket is full" : null);
+            var full = Bucket is { IsFull: true } ? "the bucket is full" : Etcd is { IsFull: true } ? OwnedMetaStore.Full : null;
+            return new(true, callee is not null ? $"cannot reach {callee}" : full);
         }
     }
 
     public Task RunAsync(CancellationToken ct) => (_monitor = new LinkMonitor(ProbeAsync, time, logger)).RunAsync(Peers, _authority, ct);
+
+    /// <summary>Tells a proxy about a full etcd. Any other role would take a verdict to mean that it is not ready.</summary>
+    public Verdict? WarningFor(LinkReport report) => Etcd is { IsFull: true } && report.Roles.Contains(Peer.ProxyRole)
+        ? new(OwnedMetaStore.Full, IsReplaceable: false)
+        : null;
 
     private LinkReport Report() => new(id, address, _roles, [.. Nodes()], _monitor?.Links ?? [], (options.Woodpecker.Replicas / 2) + 1);
 
@@ -97,6 +107,7 @@ internal sealed class ProcessHealth(HostOptions options, long id, string address
         {
             Ticked();
             _verdict = await Send(Report(), ct);
+            await (Etcd is { IsFull: true } ? Etcd.ProbeAsync(ct) : Task.CompletedTask);
         }
         else if (peer == s_catalog)
         {

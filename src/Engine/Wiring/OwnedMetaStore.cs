@@ -11,10 +11,41 @@ namespace MiniMilvus.Engine.Wiring;
 /// <param name="ownership">Holds as long as this process is the owner.</param>
 internal sealed class OwnedMetaStore(IMetaStore meta, MetaCompare.ModRevision ownership) : IMetaStore
 {
+    public const string Full = "etcd is full";
+
+    private volatile bool _isFull;
+
+    /// <summary>A full etcd rejects every put until an operator disarms its alarm. All processes write through this store.</summary>
+    public bool IsFull => _isFull;
+
+    /// <summary>Notices the end of that alarm. The probe changes nothing, because its comparisons contradict each other.</summary>
+    public async Task ProbeAsync(CancellationToken ct)
+    {
+        try
+        {
+            await meta.TransactAsync([ownership, MetaCompare.IsAbsent(ownership.Key)], [new MetaOperation.Put(ownership.Key, default)], ct);
+            _isFull = false;
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull)
+        {
+            _isFull = true;
+        }
+    }
+
     public async ValueTask<MetaTransactionResult> TransactAsync(
         ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)
     {
-        var result = await meta.TransactAsync(compares.Add(ownership), operations, ct);
+        MetaTransactionResult result;
+        try
+        {
+            result = await meta.TransactAsync(compares.Add(ownership), operations, ct);
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull)
+        {
+            _isFull = true;
+            throw;
+        }
+
         return result.Succeeded || (await meta.GetAsync(ownership.Key, ct))?.ModRevision == ownership.Expected
             ? result
             : throw MiniMilvusException.Unavailable("another coordinator now owns the metadata");

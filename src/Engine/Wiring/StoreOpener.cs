@@ -45,6 +45,8 @@ internal sealed class StoreOpener(
     /// <summary>Null for local storage.</summary>
     public ProbedBucket? Bucket { get; private set; }
 
+    public OwnedMetaStore? Etcd { get; private set; }
+
     public CountingObjectStore? Counter { get; private set; }
 
     /// <summary>Lets a standby test its link to another process.</summary>
@@ -92,7 +94,7 @@ internal sealed class StoreOpener(
                 await candidate.WhenVacantAsync(etcd, token);
             },
             ct);
-        return new OwnedMetaStore(etcd, lease.Claim);
+        return Etcd = new OwnedMetaStore(etcd, lease.Claim);
     }
 
     private async Task ProbeLinkAsync(Peer peer, CancellationToken ct) => await (peer == Peer.Bucket

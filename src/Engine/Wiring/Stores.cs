@@ -27,6 +27,9 @@ internal sealed record Stores(
     IMetaStore Meta, CatalogView Catalog, DataStores? Data, IOwnership? Ownership, IDisk? Disk, ProbedBucket? Bucket,
     LogStoreNode? LogStore)
 {
+    /// <summary>Null unless this process is the coordinator and the metadata is in etcd.</summary>
+    public OwnedMetaStore? Etcd { get; init; }
+
     /// <summary>A standby coordinator waits here until it owns the metadata.</summary>
     public static async Task<Stores> OpenAsync(ProcessContext process, CancellationToken ct)
     {
@@ -59,7 +62,7 @@ internal sealed record Stores(
         var catalog = new CatalogView(meta, time);
         opener.Counter?.CollectionExists = id => catalog.Current.FindCollection(id) is not null;
         (data?.Log as WoodpeckerEngine)?.ObserveConsumers(log => catalog.Current.ConsumedOf(new PChannel(log)));
-        return new(meta, catalog, data, opener.Ownership, opener.Disk, opener.Bucket, logStore);
+        return new(meta, catalog, data, opener.Ownership, opener.Disk, opener.Bucket, logStore) { Etcd = opener.Etcd };
     }
 
     public static S3Options S3Of(MinioOptions o) => new()

@@ -21,6 +21,8 @@ internal enum EtcdFault
 /// <summary>gRPC statuses and etcd's texts, read once, here.</summary>
 internal static class EtcdErrors
 {
+    public const string FullAdvice = "compact and defragment etcd or raise its quota, then run `etcdctl alarm disarm`";
+
     public static EtcdFault FaultOf(RpcException e) => e.StatusCode switch
     {
         // A learner answers nothing but serializable reads: Unavailable up to etcd 3.5, FailedPrecondition since 3.6.
@@ -61,8 +63,9 @@ internal static class EtcdErrors
             _ when FaultOf(e) == EtcdFault.BadToken || e.StatusCode == StatusCode.PermissionDenied =>
                 Invalid($"{place}{refusal}: {detail}", e),
             _ when FaultOf(e) is EtcdFault.NotSent or EtcdFault.Unavailable => MiniMilvusException.Unavailable(place + detail, e),
-            StatusCode.ResourceExhausted => MiniMilvusException.Unavailable(
-                Says(e, "space exceeded") ? ErrorReason.DiskFull : ErrorReason.RateLimited, place + detail, e),
+            StatusCode.ResourceExhausted when Says(e, "space exceeded") =>
+                MiniMilvusException.Unavailable(ErrorReason.DiskFull, $"{place}{detail}; {FullAdvice}", e),
+            StatusCode.ResourceExhausted => MiniMilvusException.Unavailable(ErrorReason.RateLimited, place + detail, e),
             StatusCode.NotFound => MiniMilvusException.NotFound(ErrorReason.Unspecified, place + detail),
             StatusCode.OutOfRange when Says(e, "compacted") =>
                 MiniMilvusException.Conflict(ErrorReason.Unspecified, $"{place}{detail}: list again"),

@@ -211,7 +211,7 @@ internal sealed class Sequencer(
         if (tail.Tick < _lastWritten && writer.IsWaitingForSpace)
         {
             signal.Done.TrySetException(
-                MiniMilvusException.Unavailable(ErrorReason.DiskFull, $"pchannel {channel}: no new tick, because the bucket is full"));
+                MiniMilvusException.Unavailable(ErrorReason.DiskFull, $"pchannel {channel}: no new tick: the bucket or etcd is full"));
             return;
         }
 

@@ -32,9 +32,6 @@ internal interface ILogBackend : IAsyncDisposable
     /// <summary>Backpressure from disk space. It is read before each append, so it must be cheap.</summary>
     DiskHeadroom Headroom { get; }
 
-    /// <summary>Whether a full bucket is rejecting a block that a writer keeps sending.</summary>
-    bool IsWaitingForSpace => false;
-
     /// <summary>Describes stored data that is beyond the frontier (D2), or returns null. Changes nothing.</summary>
     ValueTask<string?> FindUnrecordedAsync(LogFrontier known, CancellationToken ct) => default;
 

@@ -4,6 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;
+using MiniMilvus.Woodpecker.Objects;
 
 namespace MiniMilvus.Woodpecker.Metadata;
 
@@ -18,6 +19,9 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
     private const int OperationsMax = 128;
 
     private readonly Retry _retry = new(time, options.MetadataRetryDelay, options.MetadataRetryDelay, options.MetadataAttemptsMax);
+
+    /// <summary>Shared by all writes of this engine, to the metadata or to a bucket.</summary>
+    public SpaceWait Space { get; } = new(time);
 
     /// <summary>Called with the log's name when this process has decided the end of a segment.</summary>
     public Action<string>? SegmentEnded { get; set; }
@@ -168,7 +172,8 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
     /// <param name="fencingToken">The <see cref="LogLockRecord.FencingToken"/>, if the log is fenced by a lock.</param>
     /// <param name="replicas">The replica set, if the segment is written to log stores.</param>
     public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, long? fencingToken, string? replicas,
-        DateTimeOffset? budgetFullAt, CancellationToken ct) => RetryAsync($"create of log segment {log}/{segment}", async _ =>
+        DateTimeOffset? budgetFullAt, CancellationToken ct, Func<bool>? isOpen = null) =>
+        RetryAsync($"create of log segment {log}/{segment}", async _ =>
         {
             var record = new LogSegmentRecord(segment, LogSegmentState.Active, LastEntry: -1, term.Value, writerId)
             {
@@ -198,10 +203,11 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
                             + $"'{found.Record.WriterId}' in term {found.Record.Epoch}; expected to create it in term {term}");
                 }
             }
-        }, ct);
+        }, ct, isOpen);
 
     /// <summary>Permanently fixes the segment's length at <paramref name="entries"/> entries (W4).</summary>
-    public ValueTask<bool> CompleteSegmentAsync(string log, Term term, long segment, long entries, CancellationToken ct) =>
+    public ValueTask<bool> CompleteSegmentAsync(
+        string log, Term term, long segment, long entries, CancellationToken ct, Func<bool>? isOpen = null) =>
         RetryAsync($"completion of log segment {log}/{segment}", async retry =>
         {
             var hasSentWrite = retry.HasWriteInDoubt;
@@ -233,7 +239,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
 
                 // Retry: a truncation changed the log record, or our own earlier write was applied late.
             }
-        }, ct);
+        }, ct, isOpen);
 
     /// <summary>
     /// Moves a segment from Completed to Sealed (W8). The sealed (compacted) copy must be complete and durable. Returns the segment's
@@ -386,14 +392,17 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
     }
 
     /// <summary>Retries a step a bounded number of times. The step must recognize its own earlier success.</summary>
-    private async ValueTask<T> RetryAsync<T>(string description, Func<RetryState, ValueTask<T>> step, CancellationToken ct)
+    /// <param name="isOpen">Given by a running writer. While it holds, the step waits for space in a full store (Q8).</param>
+    private async ValueTask<T> RetryAsync<T>(
+        string description, Func<RetryState, ValueTask<T>> step, CancellationToken ct, Func<bool>? isOpen = null)
     {
         var retry = new RetryState();
         try
         {
-            return await _retry.RunAsync(description, _ => step(retry), ct);
+            return await _retry.RunAsync(description,
+                _ => isOpen is null || !options.WaitsForSpace ? step(retry) : Space.RunAsync(() => step(retry), isOpen, ct), ct);
         }
-        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable && e.Reason != ErrorReason.DiskFull)
         {
             throw MiniMilvusException.Unavailable(
                 $"{description}: the metadata store did not respond in {options.MetadataAttemptsMax} attempts: {e.Message}", e);

@@ -27,7 +27,6 @@ internal sealed class ObjectBackend : ILogBackend
     private readonly IObjectStore _store;
     private readonly TimeProvider _time;
     private readonly BlockObjects _objects;
-    private readonly SpaceWait _space;
     private readonly MemoryQuota _readAhead;
     private readonly LogMetadata _metadata;
     private readonly WoodpeckerOptions _options;
@@ -36,7 +35,7 @@ internal sealed class ObjectBackend : ILogBackend
 
     public ObjectBackend(IObjectStore store, LogMetadata metadata, WoodpeckerOptions options, TimeProvider time, ObjectFence fence)
     {
-        (_store, _time, _space) = (store, time, new SpaceWait(time));
+        (_store, _time) = (store, time);
         (_objects, _readAhead, _metadata, _options) =
             (new BlockObjects(store, options, time), options.NewQuota(options.ReadAheadBytesMax), metadata, options);
         _lockFence = fence == ObjectFence.Lock
@@ -54,9 +53,7 @@ internal sealed class ObjectBackend : ILogBackend
 
     public int BlockBytesMax => _options.BlockBytesMax;
 
-    public DiskHeadroom Headroom => _space.Rejection is { } reason ? new(1, reason) : default;
-
-    public bool IsWaitingForSpace => _space.Rejection is not null;
+    public DiskHeadroom Headroom => default;
 
     public ValueTask<string?> FindUnrecordedAsync(LogFrontier known, CancellationToken ct) => _options.ObjectRetry(_time)
         .RunAsync(LogObjectKeys.Log(known.Log), token => StaleLogMetadata.FindInObjectsAsync(_store, known, token), ct);
@@ -131,7 +128,7 @@ internal sealed class ObjectBackend : ILogBackend
 
     public ValueTask<ISegmentWriter> CreateSegmentAsync(string log, long segment, Term epoch, IEpochGuard guard, CancellationToken ct)
     {
-        var objects = new BlockObjects(_store, _options, _time) { Space = _options.WaitsForSpace ? _space : null };
+        var objects = new BlockObjects(_store, _options, _time) { Space = _options.WaitsForSpace ? _metadata.Space : null };
         return new(guard is LockGuard held
             ? new LockedSegmentWriter(objects, new BlockKeys(log, segment, epoch.Value, held.FencingToken), held)
             : new ObjectSegmentWriter(objects, log, segment, epoch));

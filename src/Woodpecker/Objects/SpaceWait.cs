@@ -3,8 +3,8 @@ using MiniMilvus.Core.Errors;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// Repeats the puts that a full bucket rejects. A writer that gave up could not be replaced, because opening a log needs puts too, and a
-/// log without a writer serves no fresh reads. New appends are rejected in the meantime.
+/// Repeats the puts that a full bucket or metadata store rejects. A writer that gave up could not be replaced, because opening a log needs
+/// puts too, and a log without a writer serves no fresh reads. New appends are rejected in the meantime.
 /// </summary>
 internal sealed class SpaceWait(TimeProvider time)
 {

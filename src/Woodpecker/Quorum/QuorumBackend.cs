@@ -44,8 +44,6 @@ internal sealed class QuorumBackend(
 
     public DiskHeadroom Headroom => options.IsReplicated ? default : unreplicated.Headroom;
 
-    public bool IsWaitingForSpace => unreplicated.IsWaitingForSpace;
-
     public Func<CompactionMetrics, ISegmentSealer>? Sealer => metrics => new QuorumSealer(
         new SegmentCompactor(new CompactionStore(objects, metrics), options, time, (_, log, segment) => OpenReplicas(log, segment)),
         unreplicated.Sealer?.Invoke(metrics),

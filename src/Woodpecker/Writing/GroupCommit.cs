@@ -59,7 +59,7 @@ internal sealed class GroupCommit(
     /// <param name="onThreadBlocked">Called if disk I/O blocks the loop's thread, after all groups in flight have been failed.</param>
     public async Task RunAsync(Action<Exception> onThreadBlocked, CancellationToken ct)
     {
-        _segment.WaitForSpaceWhile(() => !queue.IsClosed);
+        _segment.WaitForSpaceWhile(IsOpen);
         watchdog.OnThreadBlocked = error =>
         {
             var inDoubtError = WriterFailure.InDoubt(error);
@@ -161,6 +161,8 @@ internal sealed class GroupCommit(
         }
     }
 
+    private bool IsOpen() => !queue.IsClosed;
+
     private List<EncodedBlock> Encode(EntryGroup group)
     {
         var confirmed = tail.Confirmed;
@@ -215,7 +217,7 @@ internal sealed class GroupCommit(
         var footer = EncodedBlock.Footer(_number, entries, term.Value, end);
         await watchdog.WatchAsync(() => _segment.FinishAsync(footer, ct).AsTask(), "a segment to end at", end);
         await watchdog.WatchAsync(
-            () => metadata.CompleteSegmentAsync(log, term, _number, entries, ct).AsTask(), "the metadata to end a segment at", end);
+            () => metadata.CompleteSegmentAsync(log, term, _number, entries, ct, IsOpen).AsTask(), "the metadata to end a segment at", end);
     }
 
     private async ValueTask BeginSegmentAsync(long number, CancellationToken ct)
@@ -225,7 +227,7 @@ internal sealed class GroupCommit(
         await watchdog.CloseAsync(_segment, tail.Confirmed);
         await watchdog.WatchAsync(CreateStorageAsync, "a segment to begin at", start);
         _number = number;
-        _segment.WaitForSpaceWhile(() => !queue.IsClosed);
+        _segment.WaitForSpaceWhile(IsOpen);
         if (queue.IsRolloverRequested(number - 1))
         {
             RolledOver();
@@ -234,7 +236,8 @@ internal sealed class GroupCommit(
         async Task CreateMetadataAsync()
         {
             var replicas = await backend.PlaceSegmentAsync(log, number, ct);
-            await metadata.CreateSegmentAsync(log, term, number, persister.Guard.FencingToken, replicas, queue.FlushBudget.FullAt, ct);
+            await metadata.CreateSegmentAsync(
+                log, term, number, persister.Guard.FencingToken, replicas, queue.FlushBudget.FullAt, ct, IsOpen);
         }
 
         async Task CreateStorageAsync() => _segment = await backend.CreateSegmentAsync(log, number, term, persister.Guard, ct);

@@ -2,6 +2,7 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Backends;
+using MiniMilvus.Woodpecker.Objects;
 using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Writing;
@@ -22,13 +23,14 @@ internal sealed class WriteAdmission : IDisposable
     private readonly Watermarks _memoryWatermarks;
     private readonly TimeSpan _delayMax;
     private readonly ILogBackend _backend;
+    private readonly SpaceWait _space;
     private readonly TimeProvider _time;
     private readonly AdmissionMetrics _metrics;
 
-    public WriteAdmission(WoodpeckerOptions options, ILogBackend backend, LocalLogs logs, TimeProvider time)
+    public WriteAdmission(WoodpeckerOptions options, ILogBackend backend, SpaceWait space, LocalLogs logs, TimeProvider time)
     {
         (_memoryWatermarks, _delayMax) = (Watermarks.Of(options.UnackedBytesMax, options.UnackedSlowFrom), options.AppendDelayMax);
-        (_backend, _time) = (backend, time);
+        (_backend, _space, _time) = (backend, space, time);
         Unacked = options.NewQuota(options.UnackedBytesMax);
         _metrics = new AdmissionMetrics(this, logs);
     }
@@ -40,9 +42,11 @@ internal sealed class WriteAdmission : IDisposable
 
     public double MemoryPressure => _memoryWatermarks.PressureAt(UnackedBytes);
 
-    public double DiskPressure => _backend.Headroom.Pressure;
+    public double DiskPressure => Headroom.Pressure;
 
-    public bool IsWaitingForSpace => _backend.IsWaitingForSpace;
+    public bool IsWaitingForSpace => _space.Rejection is not null;
+
+    private DiskHeadroom Headroom => _space.Rejection is { } reason ? new(1, reason) : _backend.Headroom;
 
     /// <summary>Returns the delay for an append, or throws Unavailable if it must be rejected.</summary>
     public TimeSpan Admit(string log)
@@ -55,7 +59,7 @@ internal sealed class WriteAdmission : IDisposable
     /// <summary>Returns the disk pressure, or throws Unavailable (DiskFull).</summary>
     public double CheckDiskPressure(string log)
     {
-        var headroom = _backend.Headroom;
+        var headroom = Headroom;
         if (headroom.Rejection is { } reason)
         {
             _metrics.RecordRejected("disk");

@@ -26,6 +26,7 @@ internal static class HealthWiring
         view.Health = new ProcessHealth(options, id, address, stores.Catalog, process.Time, process.Logger)
         {
             Bucket = stores.Bucket,
+            Etcd = stores.Etcd,
             LogStores = () => options.Woodpecker.IsReplicated ? view.LogStores?.Current ?? [] : [],
             Nodes = () => coordinator?.Remote?.Nodes
                 ?? stores.Catalog.Current.Sessions.Values.Where(s => s.Address == (process.IsAlone ? "" : address)).Select(s => s.NodeId),
