@@ -29,6 +29,9 @@ public readonly record struct PartitionId(long Value) : IComparable<PartitionId>
     [JsonIgnore]
     public PartitionId Whole => IsPart ? new PartitionId(Value & ((1L << WholeBits) - 1)) : this;
 
+    /// <summary>0 unless this is a part.</summary>
+    internal int PartNumber => IsPart ? (int)(Value >> WholeBits) : 0;
+
     public PartitionId Part(int number) => new(((long)number << WholeBits) | Value);
 
     /// <summary>Whether a delete that names this partition concerns rows that lie in another.</summary>

@@ -60,20 +60,23 @@ internal sealed class MetadataRepair(RepairSource source)
             return [new(Consent.Impossible, $"UNSOUND {unrecorded}; {UseBackup}")];
         }
 
+        var hidden = new HiddenData(_catalog);
         await foreach (var log in adopted.Logs.InspectAllAsync(ct))
         {
-            evidence = await ReplayAsync(adopted.Logs, log, ct) is { } unknown && marks.Count == 0 ? unknown : evidence;
+            await ReplayAsync(adopted.Logs, log, hidden, ct);
         }
 
+        evidence ??= marks.Count == 0 ? hidden.Evidence : null;
         if ((evidence ?? (_lastId >= (long)LimitOf(CatalogKeys.Ids) ? $"a log has the id {_lastId}" : null)) is not { } reason)
         {
             return renamed;
         }
 
+        _steps.AddRange(hidden.Plan(_lastTick));
         _steps.AddRange(await new SegmentRepair(adopted).PlanAsync(ct));
         await RemoveNewerFilesAsync(ct);
         _steps.Add(new(Consent.Change, $"OLDER {reason}. Accepting it keeps its {_catalog.Collections.Count} collections, "
-            + $"{_catalog.Aliases.Count} aliases and its users; later changes to names, passwords and privileges are undone")
+            + $"{_catalog.Aliases.Count} aliases and its users; later changes to names, snapshots, passwords and privileges are undone")
         {
             Objects = _outdated,
             Records =
@@ -122,10 +125,9 @@ internal sealed class MetadataRepair(RepairSource source)
         });
     }
 
-    /// <returns>The description of a collection that only the log knows, if there is one.</returns>
-    private async Task<string?> ReplayAsync(LogInspector logs, LogInspection log, CancellationToken ct)
+    private async Task ReplayAsync(LogInspector logs, LogInspection log, HiddenData hidden, CancellationToken ct)
     {
-        var (last, unknownRows, newerDdl) = (Timestamp.Zero, new Dictionary<CollectionId, long>(), default(LogMessage));
+        var (last, newerDdl) = (Timestamp.Zero, default(LogMessage));
         await foreach (var (message, _, problem) in new LogReplay(logs, log).ReadAsync(log.TruncatedUntil ?? default, LogPosition.Max, ct))
         {
             _steps.AddRange(problem is null ? [] : [new(Consent.DataLoss, $"LOST {problem}; run `minimilvus repair log` afterwards")]);
@@ -136,15 +138,11 @@ internal sealed class MetadataRepair(RepairSource source)
             }
 
             _lastId = Math.Max(_lastId, body is CreateSegmentBody created ? created.Segment.Value : shard.Collection.Value);
-            var rows = (body as InsertBody)?.Rows.Count ?? 0;
-            _rows += rows;
-            if (_catalog.FindCollection(shard.Collection) is not { } collection)
+            _rows += (body as InsertBody)?.Rows.Count ?? 0;
+            if (!(message.Position < _catalog.CheckpointOf(shard)?.Position))
             {
-                unknownRows[shard.Collection] = body is DropCollectionBody ? 0 : unknownRows.GetValueOrDefault(shard.Collection) + rows;
-            }
-            else if (!(message.Position < _catalog.CheckpointOf(shard)?.Position) && IsNewerDdl(body, collection))
-            {
-                newerDdl ??= message;
+                hidden.Add(shard.Collection, body);
+                newerDdl ??= _catalog.FindCollection(shard.Collection) is { } known && IsNewerDdl(body, known) ? message : null;
             }
         }
 
@@ -155,11 +153,6 @@ internal sealed class MetadataRepair(RepairSource source)
             _steps.Add(new(Consent.Impossible, $"UNSOUND log '{log.Name}' changes the definition of '{_catalog.Collections[changed].Name}' "
                 + $"after this metadata; {UseBackup}, using --at {newerDdl.CommitTick.Value - 1} for that one"));
         }
-
-        var unknown = unknownRows.Where(c => c.Value > 0)
-            .Select(c => $"log '{log.Name}' has {c.Value} rows of collection {c.Key}, which was created after this metadata").ToList();
-        _steps.AddRange(unknown.Select(text => new RepairStep(Consent.DataLoss, $"LOST {text}")));
-        return unknown.FirstOrDefault();
     }
 
     private static bool IsNewerDdl(MessageBody body, CollectionRecord known) => known.State != DdlState.Dropping && body switch
@@ -167,7 +160,7 @@ internal sealed class MetadataRepair(RepairSource source)
         SchemaChangeBody change => change.Schema.Version > (known.NextSchema ?? known.Schema).Version,
         CreatePartitionBody(_, var id) => known.Partitions.All(p => p.Id != id.Whole)
             && (known.DroppedPartitions ?? []).All(p => p.Id != id.Whole),
-        DropPartitionBody drop => known.Partitions.Any(p => p.Id == drop.Partition && p.State != DdlState.Dropping),
+        DropPartitionBody drop => known.Partitions.Any(p => p.Id == drop.Partition && p.State is DdlState.Creating or DdlState.Created),
         _ => body is DropCollectionBody,
     };
 

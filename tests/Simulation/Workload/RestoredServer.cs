@@ -1,4 +1,5 @@
 using MiniMilvus.Contracts.Wire.Common;
+using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
@@ -17,6 +18,7 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
 {
     public const string Collection = "c";
     public const string Served = "a restore was served", Rejected = "a restore was rejected", Repaired = "a restore was repaired";
+    public const string ImportLost = "a repair named a lost import", CollectionLost = "a repair named a lost collection";
 
     private const string Rule = "D2 a restore is correct or rejected";
 
@@ -25,9 +27,21 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
     private readonly HashSet<long> _written = [];
     private TaskCompletionSource _down = new(), _resume = new();
     private Consent _accepted;
+    private bool _importsNext;
     private long _next = 1_000_000;
 
     public static SeedReport Run(SimWorld world, Moment moment) => world.Play(new RestoredServer(world, moment).StoryAsync);
+
+    /// <summary>Imports two files, of which the second may be invalid, and returns their keys.</summary>
+    public static async Task<List<long>> ImportAsync(SimWorld world, SimClient client, int number, bool fails)
+    {
+        var files = (SimFiles)world.Options.ImportFiles!;
+        var request = new ImportRequest { CollectionName = Collection, Files = { $"{number}/0.json", $"{number}/1.json" } };
+        files.Write(request.Files[0], number, file: 0, rows: 10, isWrong: false);
+        files.Write(request.Files[1], number, file: 1, rows: 10, isWrong: fails);
+        await ImportRun.ImportAsync(world, new Random(number), client, request, fails);
+        return [.. files.KeysOf(number).Distinct()];
+    }
 
     private async Task StoryAsync()
     {
@@ -53,6 +67,7 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
         if (!works && world.Options.Deployment == Deployment.Folder)
         {
             await RepairAsync();
+            _importsNext = moment.Loss is not null;
             Require(await LiveAsync() && await LiveAsync(), "the server does not work after a repair");
             Happened.Shared.Add(Repaired);
         }
@@ -77,6 +92,12 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
         {
             await world.DelayAsync(TimeSpan.FromSeconds(3)); // A long replay causes backpressure until its rows are flushed.
             isWritten = !_down.Task.IsCompleted && await TryInsertAsync();
+        }
+
+        if (isWritten && _importsNext)
+        {
+            _importsNext = false; // It must not reuse the part of an import that the repair has undone.
+            _written.UnionWith(await ImportAsync(world, _client, number: 200, fails: false));
         }
 
         await (isWritten ? _client.FlushAsync(_model) : Task.CompletedTask);
@@ -124,7 +145,9 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
     {
         var disk = world.Mount();
         var objects = await LocalObjectStore.OpenAsync(disk, "objects", default);
-        await ApplyAsync(await new MetadataRepair(await ReadAsync()).PlanAsync(default));
+        var plan = await new MetadataRepair(await ReadAsync()).PlanAsync(default);
+        RequireLossNamed([.. plan.Where(step => step.Needs == Consent.DataLoss).Select(step => step.Text.Split(' '))]);
+        await ApplyAsync(plan);
         var source = await ReadAsync();
         var repair = new LogRepair(source.Logs, _ => new(source.Metadata), disk);
         foreach (var loss in await repair.FindAsync(name: null, default).ToListAsync())
@@ -148,6 +171,21 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
             await using var meta = await EmbeddedMetaStore.OpenAsync(disk, "meta", world.Director.Time, world.Options.Meta, default);
             await RepairStep.ApplyAsync(steps, meta, objects, default);
         }
+    }
+
+    /// <summary>Unless the plan reports a gap in a log, it names exactly the rows and collections that the metadata lacks.</summary>
+    private void RequireLossNamed(List<string[]> lines)
+    {
+        if (moment.Loss is not var (rows, collections) || lines.Exists(words => words[^1] == "afterwards"))
+        {
+            return;
+        }
+
+        var namedRows = lines.Sum(words => words is ["LOST", "up", "to", var count, ..] && int.TryParse(count, out var n) ? n : 0);
+        var named = lines.Where(words => words[1] == "collection").Select(words => words[2].Trim('\'')).ToList();
+        Require(namedRows == rows && collections.SetEquals(named),
+            $"the repair names {namedRows} rows and [{string.Join(' ', named)}], but loses {rows} and [{string.Join(' ', collections)}]");
+        Happened.Shared.Add(rows > 0 ? ImportLost : named.Count > 0 ? CollectionLost : "a repair undid no import or collection");
     }
 
     private void Accept(Consent needed) => _accepted = needed > _accepted ? needed : _accepted;
