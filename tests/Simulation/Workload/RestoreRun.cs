@@ -70,6 +70,8 @@ internal sealed class RestoreRun(SimWorld world, Random random)
 
     private async Task StoryAsync()
     {
+        var sent = new RecordedPuts();
+        world.Faults = sent;
         await SeedRun.CreateAsync(_client, _model);
         for (var step = 0; step < Steps; step++)
         {
@@ -88,7 +90,7 @@ internal sealed class RestoreRun(SimWorld world, Random random)
             _undone.AddRange(changesCatalog ? before.Select(meta => Combine(now, meta, now)) : []);
         }
 
-        await (world.Options.Deployment == Deployment.Bucket ? RollBackAsync() : Task.CompletedTask);
+        await (world.Options.Deployment == Deployment.Bucket ? RollBackAsync(sent) : Task.CompletedTask);
     }
 
     private async Task<Moment> TakeAsync(string name) => new(name, await StoreCopy.TakeAsync(world), [.. _live], [.. _deleted])
@@ -136,12 +138,10 @@ internal sealed class RestoreRun(SimWorld world, Random random)
             : SeedRun.CreateAsync(_client, new CollectionModel(name, 1, world.Violations));
     }
 
-    private async Task RollBackAsync()
+    private async Task RollBackAsync(RecordedPuts sentBefore)
     {
         var earlier = _moments[^random.Next(1, 6)];
         var live = earlier.Live.ToHashSet();
-        var sentBefore = new RecordedPuts();
-        world.Faults = sentBefore;
         await InsertAsync(_live);
         world.Faults = NoFaults.Instance;
         (world.IsDamaged, world.WhileDown) = (true, _ => new TaskCompletionSource().Task);
