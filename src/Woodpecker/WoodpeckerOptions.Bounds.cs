@@ -42,6 +42,9 @@ public sealed partial record WoodpeckerOptions : IValidatableObject
     /// <summary>Whether a writer outlasts a full bucket or metadata store. The server sets this, and bounds its clients' waits.</summary>
     internal bool WaitsForSpace { get; init; }
 
+    /// <summary>Tests raise it to write the long segments of earlier releases.</summary>
+    internal int ObjectSegmentBlocksMax { get; init; } = Writing.FlushRateLimiter.BlocksPerSegment;
+
     /// <summary>Throws Invalid if a required value is not positive, which would make the log hang.</summary>
     internal void RequirePositiveValues()
     {

@@ -70,8 +70,8 @@ public sealed class ObjectReadTests : IDisposable
         Assert.Equal(Enumerable.Range(0, blocks), await TestLog.ReadAsync(Start(), LogPosition.Beginning, next.Confirmed));
     }
 
-    private ObjectWoodpecker Start() =>
-        new(_store, _meta, TestLog.Small with { BlockBytesMax = 16 }, TimeProvider.System, NoStations.Instance, $"writer-{++_started}");
+    private ObjectWoodpecker Start() => new(_store, _meta, TestLog.Small with { BlockBytesMax = 16, ObjectSegmentBlocksMax = int.MaxValue },
+        TimeProvider.System, NoStations.Instance, $"writer-{++_started}");
 
     /// <summary>A segment with a block for each entry.</summary>
     private async Task<ILogWriter> WriterAfterAsync(int entries)

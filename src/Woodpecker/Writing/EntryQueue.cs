@@ -380,7 +380,7 @@ internal sealed class EntryQueue : IDisposable
         _nextPosition.Segment == _segmentToEnd
         || _segmentBytes + entryBytes > _options.SegmentBytesMax
         || _segmentBlocks >= _options.SegmentBlocksMax
-        || (_backend.StoresBlocksAsObjects && _segmentBlocks >= FlushRateLimiter.BlocksPerSegment)
+        || (_backend.StoresBlocksAsObjects && _segmentBlocks >= _options.ObjectSegmentBlocksMax)
         || (_openGroup is null && _time.GetElapsedTime(_segmentStarted) >= _options.SegmentAgeMax); // Check the age once per group.
 
     /// <summary>Called under the lock, so that waiters are queued in call order.</summary>
