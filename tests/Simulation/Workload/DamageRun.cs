@@ -109,12 +109,25 @@ internal sealed class DamageRun(SimWorld world, FailingFiles files, Random rando
     private async Task<string?> FindSymptomAsync(CollectionModel model)
     {
         var old = (await ListAsync(model)).FindAll(key => key.EndsWith(".col", StringComparison.Ordinal));
-        return await WaitAsync("a write", () => UpsertAsync(model, 3, 67))
+
+        // Beside a victim that cannot flush, only a quarter of the growing quota is free. A larger request succeeds only by a race.
+        var batches = new Queue<int[]>(Enumerable.Range(3, 67).Chunk(model == _other ? 17 : 67));
+        return await WaitAsync("a write", WriteAsync)
             ?? await WaitAsync("a compaction request", () => _client.CompactAsync(model))
             ?? await WaitAsync("a query", () => _client.QueryAsync(model, ConsistencyLevel.Strong))
             ?? await WaitAsync("a search", () => _client.SearchAsync(model, ConsistencyLevel.Strong, 5))
             ?? await WaitAsync("an erasure", async () => !(await ListAsync(model)).Intersect(old).Any()
                 && !(await FaultsAsync()).Any(f => f.Collection == model.Name && f.Kind == FaultReport.PendingErasure));
+
+        async Task<bool> WriteAsync()
+        {
+            while (batches.TryPeek(out var keys) && await UpsertAsync(model, keys[0], keys.Length))
+            {
+                batches.Dequeue();
+            }
+
+            return batches.Count == 0;
+        }
     }
 
     private async Task<bool> UpsertAsync(CollectionModel model, int first, int count) =>
