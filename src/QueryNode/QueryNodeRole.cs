@@ -250,8 +250,9 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             && record.Channels.Any(c => _shards.Find(c) is not null) ? record : null;
     }
 
-    private CompiledFilter? Compile(string filter, CollectionSchema schema) =>
-        filter.Length == 0 ? null : _filters.GetOrParse(schema, [filter], () => CompiledFilter.Of(filter, schema, _metrics.RowsScanned.Add));
+    private CompiledFilter? Compile(string filter, CollectionSchema schema) => filter.Length == 0
+        ? null
+        : _filters.GetOrParse(schema, [filter], () => CompiledFilter.Of(filter, schema, _metrics.RowsScanned.Add));
 
     private ISegmentSource SourceOf(
         ReadView view, CollectionRecord record, ImmutableArray<FieldId> searched, ImmutableArray<FieldId> output, bool isUse)

@@ -28,7 +28,8 @@ internal sealed class ShardAssignments
         (_catalog, _parts, _time, _drain) = (catalog, parts, time, new ShardDrain(time));
         _newLog = channel => new LogDispatcher(channel, log, parts.Options.QueuedBytesMax, Runners!.OnWritten);
         Runners = new ShardRunners(
-            (shard, reason) => new(shard, reason, LogOf(shard.PChannel), catalog, parts, positions, time, logger), catalog, parts, positions);
+            (shard, reason) => new(shard, reason, LogOf(shard.PChannel), catalog, parts, positions, time, logger),
+            catalog, parts, positions);
     }
 
     public ShardRunners Runners { get; }
