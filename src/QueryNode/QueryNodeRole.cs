@@ -297,7 +297,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             {
                 view.Dispose();
                 var left = TimeSpan.FromMilliseconds(Math.Max(1, (began + _options.LoadWait - _parts.Eviction.Now).TotalMilliseconds));
-                await Task.WhenAny(residencyChanged.WaitAsync(left, _time, ct)); // WhenAny does not throw on a timeout.
+                _ = (await Task.WhenAny(residencyChanged.WaitAsync(left, _time, ct))).Exception; // The timeout is expected.
                 ct.ThrowIfCancellationRequested();
                 continue;
             }

@@ -90,7 +90,7 @@ internal sealed class ReaderPositions(
                 }
             }
 
-            await Task.WhenAny(added.WaitAsync(options.ReportInterval, time, ct)); // WhenAny does not throw on a timeout.
+            _ = (await Task.WhenAny(added.WaitAsync(options.ReportInterval, time, ct))).Exception; // The timeout is expected.
             ct.ThrowIfCancellationRequested();
         }
     }
