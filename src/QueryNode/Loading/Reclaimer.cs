@@ -12,24 +12,34 @@ internal sealed class Reclaimer(ShardRunners shards, ShardParts parts, TimeProvi
     /// <summary>The share of the memory for segments to free when inverted indexes have filled it and cannot grow.</summary>
     private const double IndexHeadroom = 1.0 / 16;
 
+    /// <summary>Indexes and writes take memory without a signal, but an idle process should rarely wake.</summary>
+    private static readonly TimeSpan s_restMax = TimeSpan.FromSeconds(20);
+
     private readonly int _idleShardsMax = Math.Max(parts.Options.IdleShardsMax, parts.Options.ShardsKeptOpen);
     private readonly TimeSpan _timeout = parts.Options.ShardIdleTimeout;
+
+    private bool MayClose => _timeout < TimeSpan.MaxValue || shards.OpenCount > _idleShardsMax;
 
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
         {
             await Task.Delay(TimeSpan.FromSeconds(Math.Clamp(_timeout.TotalSeconds, 0.1, 1)), time, ct);
+            var changed = parts.ResidencyChanged.Next;
             CloseShards();
             DropFilterIndexes();
             EvictSegments();
+            if (!MayClose)
+            {
+                _ = (await Task.WhenAny(changed.WaitAsync(s_restMax, time, ct))).Exception; // The timeout is expected.
+            }
         }
     }
 
     /// <summary>Only idle shards count, so that thousands of unflushed ones cannot force all others to close.</summary>
     private void CloseShards()
     {
-        var idle = _timeout < TimeSpan.MaxValue || shards.OpenCount > _idleShardsMax ? InOrder(shards.All.Where(r => r.IsIdle)) : [];
+        var idle = MayClose ? InOrder(shards.All.Where(r => r.IsIdle)) : [];
         var expired = idle.FindAll(runner => parts.Eviction.Now - runner.UsedAt >= _timeout);
         expired.Union(idle).Take(Math.Max(expired.Count, idle.Count - _idleShardsMax)).ToList().ForEach(shards.Close);
     }
