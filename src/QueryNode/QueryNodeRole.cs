@@ -44,8 +44,6 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     private readonly SafeTimeWaiter _safeTimeWaiter;
     private readonly ReadServices _reads;
     private readonly ShardRunners _shards;
-    private readonly ReplicaReporter _reporter;
-    private readonly CrowdedNode _crowded;
     private readonly ShardAssignments _assignments;
     private readonly PlanCache<CompiledFilter?> _filters = new();
 
@@ -73,8 +71,6 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         _positions = new ReaderPositions(coordinator, catalog, options, time, _logger);
         _assignments = new ShardAssignments(log, catalog, _parts, _positions, time, _logger);
         _shards = _assignments.Runners;
-        _reporter = new ReplicaReporter(catalog, coordinator, _shards, options, time, _logger);
-        _crowded = new CrowdedNode(catalog, coordinator, _shards, budget, options, time, _logger);
         _safeTimeWaiter = new SafeTimeWaiter(options, new OracleClock(coordinator, time), time, _metrics, stations);
         _metrics.ObserveGrowing(budget);
         _metrics.ObserveSegments(() => _shards.All.Select(s => s.LoadedShard?.Snapshot ?? ShardSnapshot.Empty));
@@ -105,25 +101,15 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// <summary>Loads and releases shards as the catalog changes, until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var background = new[] { _parts.Builder.RunAsync(stop.Token), _parts.SavedGraphs.RunAsync(stop.Token),
-            _parts.Postings.RunAsync(stop.Token), new Reclaimer(_shards, _parts, _time).RunAsync(stop.Token),
-            _positions.RunAsync(stop.Token) };
-        try
-        {
-            var node = await _coordinator.RegisterAsync(NodeSession.QueryNode, _options.Address, _options.Labels, ct);
-            _positions.Registered(node);
-            Volatile.Write(ref _node, node);
-            background = [.. background, _assignments.RunAsync(node, stop.Token), ReportAsync(node, stop.Token)];
-            await await Task.WhenAny(background); // A loop exits only on failure, which then fails the role.
-            ct.ThrowIfCancellationRequested();
-        }
-        finally
-        {
-            stop.Cancel();
-            await Task.WhenAll(background)
-                .ContinueWith(static t => t.Exception, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Current);
-        }
+        var node = await _coordinator.RegisterAsync(NodeSession.QueryNode, _options.Address, _options.Labels, ct);
+        Volatile.Write(ref _node, _positions.Node = node);
+        await Concurrently.UntilFirstEndsAsync(stop => // A loop exits only on failure, which then fails the role.
+        [
+            _parts.Builder.RunAsync(stop), _parts.SavedGraphs.RunAsync(stop), _parts.Postings.RunAsync(stop), _positions.RunAsync(stop),
+            new Reclaimer(_shards, _parts, _time).RunAsync(stop), _assignments.RunAsync(node, stop),
+            new ReplicaReporter(node, _catalog, _coordinator, _shards, _parts, _time, _logger).RunAsync(ConnectToPeer, stop),
+        ], ct);
+        ct.ThrowIfCancellationRequested();
     }
 
     public async ValueTask<SearchResult> SearchAsync(SearchRequest request, CancellationToken ct)
@@ -152,7 +138,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var shards = await held.OpenAsync(record, request.Channels, ct);
         using var view = await OpenViewAsync(record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions,
             request.IgnoreGrowing, request.Filter, [request.VectorField], isUse: true, ct);
-        using var segments = SourceOf(view, record, [request.VectorField], request.OutputFields, isUse: true);
+        using var segments = ColdRead.Over(view, record, [request.VectorField], request.OutputFields, isUse: true, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         var result = await new SearchJobs(request, record, view, segments, _reads).RunAsync(ct);
         _metrics.Searches.Add(1);
@@ -185,7 +171,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var shards = await held.OpenAsync(record, request.Channels, ct);
         using var view = await OpenViewAsync(record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions,
             request.IgnoreGrowing, request.Filter, [], isUse, ct);
-        using var segments = SourceOf(view, record, [], request.OutputFields, isUse);
+        using var segments = ColdRead.Over(view, record, [], request.OutputFields, isUse, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
         return await new SegmentRetriever(request, view, segments, _reads).RunAsync(ct);
@@ -254,18 +240,6 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         ? null
         : _filters.GetOrParse(schema, [filter], () => CompiledFilter.Of(filter, schema, _metrics.RowsScanned.Add));
 
-    private ISegmentSource SourceOf(
-        ReadView view, CollectionRecord record, ImmutableArray<FieldId> searched, ImmutableArray<FieldId> output, bool isUse)
-    {
-        if (view.Cold.IsEmpty || ColdRead.Of(view, record, searched, output, isUse, _parts, _reads) is not { } cold)
-        {
-            return view;
-        }
-
-        _metrics.ColdReads.Add(1);
-        return cold;
-    }
-
     /// <summary>
     /// Waits for the guarantee and takes the snapshots. If compaction may have purged rows visible at the read timestamp, the read retries
     /// at a later timestamp, or fails if it requires that exact one (Q7, Q6).
@@ -296,9 +270,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             if (isUse && !view.Cold.IsEmpty && _parts.Eviction.RequestLoads(ColdRead.FindCopied(view, searched), began))
             {
                 view.Dispose();
-                var left = TimeSpan.FromMilliseconds(Math.Max(1, (began + _options.LoadWait - _parts.Eviction.Now).TotalMilliseconds));
-                _ = (await Task.WhenAny(residencyChanged.WaitAsync(left, _time, ct))).Exception; // The timeout is expected.
-                ct.ThrowIfCancellationRequested();
+                await residencyChanged.TryWaitAsync(began + _options.LoadWait - _parts.Eviction.Now, _time, ct);
                 continue;
             }
 
@@ -326,22 +298,6 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         ReadView Open(Timestamp at, CatalogSnapshot catalog) => ReadView.Of(
             shards, partitions, ignoreGrowing, at, record.Schema, Compile(filter, record.Schema),
             TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, cut);
-    }
-
-    /// <summary>Reports on this node's replicas. A single-process server has none.</summary>
-    private async Task ReportAsync(long node, CancellationToken ct)
-    {
-        for (var view = _catalog.Current; view.Replicas.IsEmpty;)
-        {
-            view = await _catalog.ChangedAsync(view.Revision, ct);
-        }
-
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Task[] loops = [_reporter.RunAsync(node, new(ConnectToPeer, _parts, _time), stop.Token), _crowded.RunAsync(node, stop.Token)];
-        var first = await Task.WhenAny(loops);
-        stop.Cancel();
-        await Task.WhenAny(Task.WhenAll(loops));
-        await first;
     }
 
     /// <summary>

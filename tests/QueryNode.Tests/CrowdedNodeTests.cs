@@ -96,8 +96,7 @@ public sealed class CrowdedNodeTests : IDisposable
             await world.PutAsync(CatalogKeys.Replicas(channel), CatalogCodec.Encode(new ShardReplicas(channel, [replica])));
         }
 
-        var positions = new ReaderPositions(world.Coordinator, world.Catalog, options, world.Time, world.Journal);
-        positions.Registered(Self);
+        var positions = new ReaderPositions(world.Coordinator, world.Catalog, options, world.Time, world.Journal) { Node = Self };
         var parts = BareShard.PartsOf(options, world);
         _budget = parts.Growing;
         var log = new LogDispatcher(world.Channels[0].PChannel, world.Log, options.QueuedBytesMax, _ => { });
@@ -106,7 +105,8 @@ public sealed class CrowdedNodeTests : IDisposable
             world.Catalog, parts, positions);
         shards.Reconcile(world.Catalog.Current, [(World.Collection, world.Channels)]);
         _stop.Token.Register(() => _ = shards.StopAllAsync());
-        _ = new CrowdedNode(world.Catalog, world.Coordinator, shards, _budget, options, _time, world.Journal).RunAsync(Self, _stop.Token);
+        _ = new ReplicaReporter(Self, world.Catalog, world.Coordinator, shards, parts, _time, world.Journal)
+            .ReportShortagesAsync(_stop.Token);
     }
 
     private async Task LookAsync(int times = 1)

@@ -15,21 +15,13 @@ internal sealed class HeldShards(ShardRunners runners, TimeSpan loadWait, TimePr
         CollectionRecord record, ImmutableArray<VChannel> channels, CancellationToken ct)
     {
         var wanted = channels.IsDefaultOrEmpty ? record.Channels : channels;
-        ImmutableArray<LoadedShard> shards = [.. wanted.Select(channel => Hold(channel)?.Ready).OfType<LoadedShard>()];
-        if (shards.Length == wanted.Length)
+        var (shards, began) = (ImmutableArray.CreateBuilder<LoadedShard>(wanted.Length), time.GetTimestamp());
+        foreach (var (channel, runner) in wanted.Select(channel => (channel, Hold(channel))).ToArray()) // They all open at once.
         {
-            return shards;
+            shards.Add(runner?.Ready ?? await WaitUntilReadyAsync(record, channel, began, ct));
         }
 
-        shards = [];
-        using var loadTimeout = new CancellationTokenSource(loadWait, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, loadTimeout.Token);
-        foreach (var channel in wanted)
-        {
-            shards = shards.Add(await WaitUntilReadyAsync(record, channel, either.Token, ct));
-        }
-
-        return shards;
+        return shards.MoveToImmutable();
     }
 
     public void Dispose() => _held.ForEach(runner => runner.Release());
@@ -48,8 +40,7 @@ internal sealed class HeldShards(ShardRunners runners, TimeSpan loadWait, TimePr
         return null;
     }
 
-    private async ValueTask<LoadedShard> WaitUntilReadyAsync(
-        CollectionRecord record, VChannel channel, CancellationToken loadTimeout, CancellationToken ct)
+    private async ValueTask<LoadedShard> WaitUntilReadyAsync(CollectionRecord record, VChannel channel, long began, CancellationToken ct)
     {
         while (true)
         {
@@ -61,9 +52,8 @@ internal sealed class HeldShards(ShardRunners runners, TimeSpan loadWait, TimePr
             }
 
             var failure = runner?.Failure;
-            if (changed is null || failure is not null || loadTimeout.IsCancellationRequested)
+            if (changed is null || failure is not null || !await changed.TryWaitAsync(loadWait - time.GetElapsedTime(began), time, ct))
             {
-                ct.ThrowIfCancellationRequested();
                 // Corruption is not transient, so a retriable error would only hide it.
                 throw failure is MiniMilvusException { Kind: ErrorKind.Corrupted }
                     ? MiniMilvusException.Corrupted(ErrorReason.SegmentLoadFailed, $"collection {record.Name}: {failure.Message}", failure)
@@ -71,11 +61,6 @@ internal sealed class HeldShards(ShardRunners runners, TimeSpan loadWait, TimePr
                         ErrorReason.CollectionNotFullyLoaded, $"collection {record.Name}: channel {channel} is {runner?.Progress ?? 0}% "
                             + $"loaded{(failure is null ? "" : $"; last error: {failure.Message}")}");
             }
-
-            // The continuation swallows the cancellation. The next iteration reports it.
-            await changed.WaitAsync(loadTimeout)
-                .ContinueWith(
-                    static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         }
     }
 }

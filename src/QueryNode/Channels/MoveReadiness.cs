@@ -5,7 +5,6 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Loading;
-using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Channels;
@@ -38,32 +37,21 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
         return view.ReplicasOf(runner.Channel).FirstOrDefault(r => r.State == ReplicaState.Leaving) is not { } old
             || view.Sessions[old.NodeId].Exclusion is not null
             || (await CanReadAsync(shard.Snapshot.Cold, ct) && (isOverdue || (IsIndexed(shard.Snapshot)
-                && await MatchesPeerAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct))));
+                && await AskPeerAsync(view.Sessions[old.NodeId].Address, MatchesAsync, ct) != false)));
+
+        async ValueTask<bool> MatchesAsync(IQueryNode peer, CancellationToken token) =>
+            RequestSegments(await peer.GetLoadStatusAsync(runner.Collection, token), shard.Snapshot.Cold) == 0
+            && await peer.ReachAsync(runner.Collection, [shard.Channel], Timestamp.Eventually, token)
+                <= shard.SafeTime.Value.Plus(s_lagMax);
     }
 
     /// <summary>
     /// Whether the node that a shard is leaving has any of its collection in memory. The shard then opens before it moves.
     /// </summary>
-    public async ValueTask<bool> IsInUseAsync(VChannel shard, CatalogSnapshot view, CancellationToken ct)
-    {
-        if (connect is null || view.ReplicasOf(shard).FirstOrDefault(r => r.State == ReplicaState.Leaving) is not { } old)
-        {
-            return false;
-        }
-
-        using var timeout = new CancellationTokenSource(s_callTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        try
-        {
-            var status = await _peers.GetOrAdd(view.Sessions[old.NodeId].Address, connect)
-                .GetLoadStatusAsync(shard.Collection, either.Token);
-            return status.Segments.Any(s => s.Bytes > 0);
-        }
-        catch (Exception e) when (e is MiniMilvusException or OperationCanceledException && !ct.IsCancellationRequested)
-        {
-            return false; // The old node cannot serve the shard, so waiting gains nothing.
-        }
-    }
+    public async ValueTask<bool> IsInUseAsync(VChannel shard, CatalogSnapshot view, CancellationToken ct) =>
+        view.ReplicasOf(shard).FirstOrDefault(r => r.State == ReplicaState.Leaving) is { } old
+        && await AskPeerAsync(view.Sessions[old.NodeId].Address,
+            async (peer, token) => (await peer.GetLoadStatusAsync(shard.Collection, token)).Segments.Any(s => s.Bytes > 0), ct) == true;
 
     /// <summary>Loading reads no cold segment, so it proves nothing. <see cref="LazyLoader"/> retries a segment that fails here.</summary>
     private async Task<bool> CanReadAsync(IReadOnlyList<StoredSegment> cold, CancellationToken ct)
@@ -89,25 +77,18 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
     private bool IsIndexed(ShardSnapshot shard) =>
         !shard.Growing.Any(s => s.Vectors.Any(v => v.HasBacklog)) && !shard.Segments.Any(parts.Postings.HasBacklog);
 
-    private async ValueTask<bool> MatchesPeerAsync(string address, CollectionId collection, LoadedShard shard, CancellationToken ct)
+    private async ValueTask<bool?> AskPeerAsync(
+        string address, Func<IQueryNode, CancellationToken, ValueTask<bool>> ask, CancellationToken ct)
     {
-        if (connect is null)
-        {
-            return true;
-        }
-
-        var old = _peers.GetOrAdd(address, connect);
         using var timeout = new CancellationTokenSource(s_callTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            return RequestSegments(await old.GetLoadStatusAsync(collection, either.Token), shard.Snapshot.Cold) == 0
-                && await old.ReachAsync(collection, [shard.Channel], Timestamp.Eventually, either.Token)
-                    <= shard.SafeTime.Value.Plus(s_lagMax);
+            return connect is null ? null : await ask(_peers.GetOrAdd(address, connect), either.Token);
         }
         catch (MiniMilvusException)
         {
-            return true; // The old node cannot serve the shard, so waiting gains nothing.
+            return null; // The old node cannot serve the shard, so waiting gains nothing.
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

@@ -17,9 +17,9 @@ internal sealed class ReaderPositions(
     private readonly AsyncGate _reporting = new();
     private readonly AsyncSignal _logAdded = new();
     private readonly Dictionary<PChannel, LogHold> _logs = [];
-    private readonly TaskCompletionSource<long> _node = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public void Registered(long node) => _node.TrySetResult(node);
+    /// <summary>This node's id. It is set before any shard is assigned.</summary>
+    public long Node { get; set; }
 
     public void Assign(IEnumerable<VChannel> before, IEnumerable<VChannel> now)
     {
@@ -90,8 +90,7 @@ internal sealed class ReaderPositions(
                 }
             }
 
-            _ = (await Task.WhenAny(added.WaitAsync(options.ReportInterval, time, ct))).Exception; // The timeout is expected.
-            ct.ThrowIfCancellationRequested();
+            await added.TryWaitAsync(options.ReportInterval, time, ct);
         }
     }
 
@@ -110,7 +109,7 @@ internal sealed class ReaderPositions(
             (log.RetainedFrom, log.IsConfirmed) = (position > log.RetainedFrom ? position : log.RetainedFrom, false);
         }
 
-        await coordinator.ReportReaderPositionAsync(await _node.Task.WaitAsync(ct), log.Channel, position, ct);
+        await coordinator.ReportReaderPositionAsync(Node, log.Channel, position, ct);
         lock (_gate)
         {
             (log.RetainedFrom, log.IsConfirmed) = (position, true);

@@ -48,11 +48,8 @@ internal sealed class ShardAssignments
                 var (view, changed) = watcher.Take();
                 Reconcile(view, changed, node);
                 var delay = _drain.IsActive ? ShardDrain.Interval : Timeout.InfiniteTimeSpan;
-                using var wait = CancellationTokenSource.CreateLinkedTokenSource(ct);
-                var first =
-                    await Task.WhenAny(_catalog.ChangedAsync(view.Revision, wait.Token).AsTask(), Task.Delay(delay, _time, wait.Token));
-                wait.Cancel();
-                await first;
+                await Concurrently.UntilFirstEndsAsync(
+                    stop => [_catalog.ChangedAsync(view.Revision, stop).AsTask(), Task.Delay(delay, _time, stop)], ct);
             }
         }
         finally
@@ -69,12 +66,10 @@ internal sealed class ShardAssignments
     /// </summary>
     public async Task WaitUntilReconciledAsync(CancellationToken ct)
     {
-        var revision = _catalog.ChangedRevision;
-        using var loadTimeout = new CancellationTokenSource(_parts.Options.LoadWait, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, loadTimeout.Token);
+        var (revision, until) = (_catalog.ChangedRevision, _parts.Eviction.Now + _parts.Options.LoadWait);
         for (var next = _reconciledChanged.Next; _reconciled?.Revision < revision; next = _reconciledChanged.Next)
         {
-            if (await Task.WhenAny(next.WaitAsync(either.Token)) is { IsCanceled: true })
+            if (!await next.TryWaitAsync(until - _parts.Eviction.Now, _time, ct))
             {
                 return; // The caller reports the shards that are not ready.
             }

@@ -66,8 +66,7 @@ internal sealed class ShardRunner(
     private CatchUpProgress? _catchUp;
     private readonly AsyncSignal _phaseChanged = new();
     private int _phase;
-    private int _segmentsTotal;
-    private int _segmentsLoaded;
+    private volatile int _loadedPercent;
 
     public VChannel Channel => channel;
 
@@ -124,7 +123,7 @@ internal sealed class ShardRunner(
     {
         ShardPhase.Ready => 100,
         ShardPhase.CatchingUp => 50 + (Volatile.Read(ref _catchUp)?.Percent / 2 ?? 0),
-        _ => _segmentsTotal == 0 ? 0 : 50 * Volatile.Read(ref _segmentsLoaded) / _segmentsTotal,
+        _ => _loadedPercent / 2,
     };
 
     /// <summary>Whether the shard could close: it is flushed, and no read, load or move needs it.</summary>
@@ -161,7 +160,7 @@ internal sealed class ShardRunner(
     public async Task RunAsync(CancellationToken ct)
     {
         var backoff = new Backoff(time, parts.Options.RetryDelay, parts.Options.RetryDelayMax);
-        while (true)
+        do
         {
             var shard = new LoadedShard(channel, Schema, GrowingSearchOf, parts);
             Exception failure;
@@ -174,9 +173,8 @@ internal sealed class ShardRunner(
             {
                 var reason = _isClosing ? ErrorReason.CollectionNotFullyLoaded : ErrorReason.CollectionNotLoaded;
                 Reset(shard, MiniMilvusException.Unavailable(reason, $"{channel}: released"));
-                positions.Remove(channel);
                 Log.ShardStopped(logger, channel);
-                return;
+                break;
             }
             catch (Exception e)
             {
@@ -199,16 +197,10 @@ internal sealed class ShardRunner(
 
             _failure = failure;
             Log.ShardFailed(logger, failure, channel, backoff.Next);
-            try
-            {
-                await backoff.WaitAsync(ct);
-            }
-            catch (OperationCanceledException)
-            {
-                positions.Remove(channel);
-                return;
-            }
         }
+        while (await Task.WhenAny(backoff.WaitAsync(ct)) is { IsCanceled: false });
+
+        positions.Remove(channel);
     }
 
     private async Task RunOnceAsync(LoadedShard shard, CancellationToken ct)
@@ -226,13 +218,11 @@ internal sealed class ShardRunner(
         // the rows of segments that compaction has already replaced (S8).
         view = await catalog.RefreshAsync(ct);
         from = view.CheckpointOf(channel)?.Position ?? from;
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var publisher = new SegmentPublisher(shard, catalog, parts, logger);
         var preloads = openReason == OpenReason.Preload;
         var lazy = _lazyLoader = new LazyLoader(shard, Collection, catalog, publisher, parts, time, logger) { Preloads = preloads };
         var handoff = _handoff = new SegmentHandoff(channel, Collection, shard, lazy, publisher, parts, time, logger);
-        var damaged = await handoff.LoadTargetAsync(
-            view, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
+        var damaged = await handoff.LoadTargetAsync(view, percent => _loadedPercent = percent, ct);
         shard.SetInitialCheckpoint(from, damaged.Segments.Select(d => d.Record.Id).ToHashSet());
         if (!damaged.IsNone)
         {
@@ -255,21 +245,8 @@ internal sealed class ShardRunner(
         Volatile.Write(ref _phase, (int)ShardPhase.CatchingUp);
         _shard = shard;
         Log.TargetLoaded(logger, channel, shard.Snapshot.Sealed.Length + shard.Snapshot.Cold.Length, from);
-        var tail = TailAsync(shard, feed, damaged, stop.Token);
-        var follow = handoff.FollowAsync(catalog, view, stop.Token);
-        Task[] loops = [tail, follow, lazy.RunAsync(stop.Token)];
-        var first = await Task.WhenAny(loops);
-        stop.Cancel();
-        try
-        {
-            await Task.WhenAll(loops);
-        }
-        catch (OperationCanceledException)
-        {
-            // The other tasks were cancelled above. Only the outcome of the task that finished first matters.
-        }
-
-        await first;
+        await Concurrently.UntilFirstEndsAsync(
+            stop => [TailAsync(shard, feed, damaged, stop), handoff.FollowAsync(catalog, view, stop), lazy.RunAsync(stop)], ct);
 
         LogPosition Needed() => LogPosition.Min(feed.Needed, handoff.NeedsLogFrom(catalog.Current)) is var position && position > start
             ? position
@@ -389,12 +366,10 @@ internal sealed class ShardRunner(
     private void Reset(LoadedShard shard, Exception reason)
     {
         _feed?.Dispose();
-        (_shard, _feed) = (null, null);
+        (_shard, _feed, _loadedPercent) = (null, null, 0);
         parts.Unflushed.Set(channel, isFailing: false);
         Volatile.Write(ref _phase, (int)ShardPhase.Loading);
         _phaseChanged.Pulse();
-        _segmentsTotal = 0;
-        _segmentsLoaded = 0;
         shard.Close(reason);
     }
 

@@ -74,6 +74,7 @@ internal sealed class ColdRead : ISegmentSource
         Resident = view.Over([.. view.Segments.Except(lacking.Select(p => p.Resident).OfType<Segment>())]);
         Parts = [.. lacking.Where(p => p.Stored.Record.MinTick <= view.At && p.Stored.Record.MaxTick > view.Expired)];
         _lackingOutput = view.Cold.Where(p => p.Lacks(fields) || p.Lacks(output)).ToDictionary(p => p.Stored.Id, p => p.Stored);
+        shared.Metrics.ColdReads.Add(1);
     }
 
     public ColdFiles Files => _shared.Cold;
@@ -84,13 +85,12 @@ internal sealed class ColdRead : ISegmentSource
     /// <summary>The segments that lack one of those fields in memory and must be read from storage.</summary>
     public ImmutableArray<ColdPart> Parts { get; }
 
-    /// <returns>Null if everything that the read needs is in memory.</returns>
-    public static ColdRead? Of(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> searched, ImmutableArray<FieldId> output,
-        bool isUse, ShardParts shared, ReadServices node)
-    {
-        var fields = FilterFields.Of(view.Filter).AddRange(searched);
-        return view.Cold.Any(p => p.Lacks(fields) || p.Lacks(output)) ? new(view, collection, searched, output, isUse, shared, node) : null;
-    }
+    /// <returns>The view itself if everything that the read needs is in memory.</returns>
+    public static ISegmentSource Over(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> searched,
+        ImmutableArray<FieldId> output, bool isUse, ShardParts shared, ReadServices node) =>
+        !view.Cold.IsEmpty && view.Cold.Any(p => p.Lacks([.. FilterFields.Of(view.Filter), .. searched, .. output]))
+            ? new ColdRead(view, collection, searched, output, isUse, shared, node)
+            : view;
 
     /// <summary>The cold segments of which a read needs whole columns, because neither their key range nor a cold index suffices.</summary>
     public static IEnumerable<StoredSegment> FindCopied(ReadView view, ImmutableArray<FieldId> searched)

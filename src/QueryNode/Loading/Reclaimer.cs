@@ -31,7 +31,7 @@ internal sealed class Reclaimer(ShardRunners shards, ShardParts parts, TimeProvi
             EvictSegments();
             if (!MayClose)
             {
-                _ = (await Task.WhenAny(changed.WaitAsync(s_restMax, time, ct))).Exception; // The timeout is expected.
+                await changed.TryWaitAsync(s_restMax, time, ct);
             }
         }
     }

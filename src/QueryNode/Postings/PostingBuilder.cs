@@ -78,13 +78,10 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
             return;
         }
 
-        using var timeout = new CancellationTokenSource(s_indexWaitMax, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        for (var stepDone = _stepDone.Next; view.Segments.Any(MustWaitFor) && !timeout.IsCancellationRequested; stepDone = _stepDone.Next)
+        var (began, stepDone) = (time.GetTimestamp(), _stepDone.Next);
+        while (view.Segments.Any(MustWaitFor) && await stepDone.TryWaitAsync(s_indexWaitMax - time.GetElapsedTime(began), time, ct))
         {
-            await stepDone.WaitAsync(either.Token)
-                .ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-            ct.ThrowIfCancellationRequested();
+            stepDone = _stepDone.Next;
         }
 
         bool MustWaitFor(Segment segment)

@@ -58,7 +58,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     /// Publishes all flushed segments. A preload loads the local ones, and all others stay cold. Damaged or missing files are skipped and
     /// returned, so that the caller can recover their contents from the log. Any other error fails the whole load.
     /// </summary>
-    public async Task<TargetDamage> LoadTargetAsync(CatalogSnapshot view, Action<int> total, Action loaded, CancellationToken ct)
+    public async Task<TargetDamage> LoadTargetAsync(CatalogSnapshot view, Action<int> reportPercent, CancellationToken ct)
     {
         if (view.FindCollection(collection) is not { } record)
         {
@@ -67,7 +67,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
         shard.IndexValues(ValueIndexes.Of(record));
         var wanted = Flushed(view, record).OrderBy(s => s.Id.Value).ToList();
-        total(wanted.Count);
+        var loaded = 0;
         var toVerify = wanted.FindAll(s => (parts.Store.IsLocal && lazy.Preloads) || parts.Damage.IsSuspect(s));
         _damagedDeletes = await parts.Damage.FindAsync(
             view.DeleteFilesOf(channel).Values.Where(f => toVerify.Exists(s => CompactionPlanner.Concerns(f, s))), ct);
@@ -95,7 +95,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
                     Log.SegmentDamaged(logger, channel, next.Id, next.Start, e.Message);
                 }
 
-                loaded();
+                reportPercent(100 * Interlocked.Increment(ref loaded) / wanted.Count);
             }, ct);
             // Indexes come after all rows, so that they cannot take memory that the rows need. Rows can be searched without an index.
             await publisher.PublishAsync([.. segments.OrderBy(s => s.Id.Value)], record, parts.Options.RetryDelay, ct);
