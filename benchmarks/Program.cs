@@ -35,7 +35,7 @@ using MiniMilvus.Storage.Objects;
 //   memory [load|limit|window [rows]] [--before OTHER/minimilvus.dll]
 //   bucket [cold|first|warm|restart|segments|limit|idle|writer …] [--rows N] [--memory MiB] [--limit-rows N] [--collections N] [--ef N]
 //          [--vectors FILE.fbin --queries FILE.fbin]
-//   folder TEXTS
+//   folder TEXTS | dialogs FOLDER [--before OTHER/MiniMilvus.Rag.dll]
 //   subscribe [latency|catch-up|writers]
 //   text [rows] [--before OTHER/minimilvus.dll]
 //   bm25 --lucene lucene-core.jar [--before OTHER/minimilvus.dll]
@@ -79,6 +79,9 @@ try
         case "embedded": await EmbeddedBenchmark.RunAsync(report, await DataAsync(report, args)); break;
         case EmbeddedBenchmark.ReopenVerb: await EmbeddedBenchmark.ReopenAsync(args[1], args[2], args[3]); return 0;
         case "folder": await LiveFolderBenchmark.RunAsync(report, Plain(args).FirstOrDefault()); break;
+        case "dialogs":
+            await DialogBenchmark.RunAsync(report, Plain(args).FirstOrDefault(""), Values(args, "--before").FirstOrDefault());
+            break;
         case "filters": FilterSweep.Run(report); break;
         case "recover": await RecoverBenchmark.RunAsync(report, Sizes(args)); break;
         case "startup": await StartupBenchmark.RunAsync(report, [ServerProcess.OwnProgram, .. Plain(args)]); break;

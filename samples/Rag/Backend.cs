@@ -28,10 +28,13 @@ internal sealed record Backend(ServerConnection Server, MilvusClient Outside, Em
                 screen.Info($"Server   {server.Address}, {server.Description}, version {await server.Client.GetVersionAsync(ct)}");
                 screen.Info($"Model    {embedder.Description}");
                 using var outside = server.Connect();
-                var limits = new WriterLimits(options.ChatLength, TimeSpan.FromSeconds(options.ChatTimeoutSeconds));
+                var limits = options.ChatLimits;
                 using var writer = options.ChatUrl is { } url ? AnswerWriter.Connect(endpoints, url, options.ChatModel, limits) : null;
                 using var crossEncoder = CrossEncoder.Load(Environment.ProcessorCount);
                 var answerer = new Answerer(embedder, crossEncoder, options.Passages, options.Calibrate ? 0 : options.Threshold, writer);
+                screen.Info(answerer.ModelCommand is { } command
+                    ? $"Answers  quotes only. For written answers and summaries, install Ollama and run:\n         {command}"
+                    : $"Answers  written by {options.ChatModel}");
                 await use(new Backend(server, outside, embedder, answerer));
                 return;
             }

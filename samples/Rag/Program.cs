@@ -16,17 +16,10 @@ return args is [FolderEmbedding.Option, var documents, var file]
 // In a checkout its own data folder, which git ignores; elsewhere an existing store in the working folder, or the user's.
 static string DefaultDataFolder()
 {
-    for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-    {
-        if (File.Exists(Path.Combine(folder.FullName, "MiniMilvus.sln")))
-        {
-            return Path.Combine(folder.FullName, "data", "rag");
-        }
-    }
     var local = Path.GetFullPath(Path.Combine("data", "rag"));
     var user = Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify);
     var isStore = Directory.Exists(Path.Combine(local, "server")) || Directory.Exists(Path.Combine(local, "dropped"));
-    return isStore ? local : Path.Combine(user, "minimilvus-rag");
+    return RagOptions.Checkout is { } root ? Path.Combine(root, "data", "rag") : isStore ? local : Path.Combine(user, "minimilvus-rag");
 }
 
 static async Task<int> RunAsync(RagOptions options, CancellationToken ct)

@@ -13,6 +13,10 @@ internal sealed record RagOptions
     public const string DefaultCollection = "rag_passages";
     private const int DefaultEmbeddingsBatch = 64;
 
+    /// <summary>The repository in which this program was built, or null if it is installed.</summary>
+    public static string? Checkout { get; } = Evaluation.EvaluationCollection.Ancestors(AppContext.BaseDirectory)
+        .FirstOrDefault(folder => File.Exists(Path.Combine(folder, "MiniMilvus.sln")));
+
     public string? Ask { get; init; }
     public bool Mcp { get; init; }
     public bool Evaluate { get; init; }
@@ -37,10 +41,12 @@ internal sealed record RagOptions
     public string ChatModel { get; init; } = "gpt-4o-mini";
     public int ChatLength { get; init; } = WriterLimits.Default.Chars;
     public int ChatTimeoutSeconds { get; init; } = (int)WriterLimits.Default.Silence.TotalSeconds;
+    public int ChatContext { get; init; } = WriterLimits.Default.ContextTokens;
     public bool AllowOtherAccounts { get; init; }
     public bool Plain { get; init; }
     public string WorkingFolder { get; init; } = Environment.CurrentDirectory;
-    internal (double?, int, Uri?, string, int, int) Answering => (Threshold, Passages, ChatUrl, ChatModel, ChatLength, ChatTimeoutSeconds);
+    internal WriterLimits ChatLimits => new(ChatLength, TimeSpan.FromSeconds(ChatTimeoutSeconds), ChatContext);
+    internal (double?, int, Uri?, string, WriterLimits) Answering => (Threshold, Passages, ChatUrl, ChatModel, ChatLimits);
     internal (Uri?, string, string, string) Embedding => (EmbeddingsUrl, EmbeddingsModel, QueryPrefix, PassagePrefix);
 
     /// <summary>An earlier owner of the store has already applied these options.</summary>
@@ -167,13 +173,18 @@ internal sealed record RagOptions
             Description = "Seconds for which the language model may send nothing.",
             DefaultValueFactory = _ => (int)WriterLimits.Default.Silence.TotalSeconds, CustomParser = ParseCount,
         };
+        var chatContext = new Option<int>("--chat-context")
+        {
+            Description = "Tokens in the language model's context, at least 2048. The prompt takes up to three quarters.",
+            DefaultValueFactory = _ => WriterLimits.Default.ContextTokens, CustomParser = result => ParseCount(result, least: 2_048),
+        };
         var plain = new Option<bool>("--plain") { Description = "Plain text without colors, as when output is piped." };
         var root = new RootCommand("Ask your documents questions: retrieval-augmented generation on MiniMilvus, offline.");
         foreach (var option in new Option[]
         {
             ask, mcp, documents, remove, eval, evalFolder, calibrate, data, address, serverPort, port, noPage, collection, refit, passages,
             threshold, embeddingsUrl, embeddingsModel, embeddingsBatch, queryPrefix, passagePrefix, chatUrl, chatModel, chatLength,
-            chatTimeout, plain, allowOthers,
+            chatTimeout, chatContext, plain, allowOthers,
         })
         {
             root.Options.Add(option);
@@ -210,6 +221,7 @@ internal sealed record RagOptions
                 PassagePrefix = parsed.GetValue(passagePrefix)!,
                 ChatLength = parsed.GetValue(chatLength),
                 ChatTimeoutSeconds = parsed.GetValue(chatTimeout),
+                ChatContext = parsed.GetValue(chatContext),
                 ChatUrl = parsed.GetValue(chatUrl),
                 ChatModel = parsed.GetValue(chatModel)!,
                 AllowOtherAccounts = parsed.GetValue(allowOthers),
@@ -233,12 +245,14 @@ internal sealed record RagOptions
         return null;
     }
 
-    private static int ParseCount(ArgumentResult result)
+    private static int ParseCount(ArgumentResult result) => ParseCount(result, least: 1);
+
+    private static int ParseCount(ArgumentResult result, int least)
     {
         var text = result.Tokens[0].Value;
-        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var size) || size is < 1 or > 1_000_000)
+        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var size) || size < least || size > 1_000_000)
         {
-            result.AddError($"{result.Argument.Name} must be a whole number from 1 to 1000000, like 32; found \"{text}\".");
+            result.AddError($"{result.Argument.Name} must be a whole number from {least} to 1000000; found \"{text}\".");
         }
         return size;
     }

@@ -173,16 +173,19 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         Assert.Contains(Sentence, prompt, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Model_that_rejects_the_temperature_is_never_sent_one_again()
+    [Theory]
+    [InlineData("""{"error":{"message":"Context too short"}}""", "Ten", "The answer is incomplete: Context too short.")]
+    [InlineData("""{"error":"Out of memory"}""", "Ten", "The answer is incomplete: Out of memory.")]
+    [InlineData("""{"choices":[{"finish_reason":"eos","delta":{"content":"!"}}]}""", "Ten!", null)]
+    [InlineData(
+        """{"choices":[{"finish_reason":"stop","delta":{"content":[{"type":"thinking","thinking":[]},{"type":"text","text":"!"}]}}]}""",
+        "Ten!", null)]
+    public async Task Stream_may_have_unknown_values_and_its_error_is_shown(string last, string written, string? notice)
     {
-        _mock.Reply(400, new { error = new { message = "Unsupported value: only the default is supported.", param = "temperature" } });
-        ReplyWithChat("Ten seconds [1].");
-        ReplyWithChat("Ten [1].");
-        using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny", WriterLimits.Default);
-        Assert.Equal("Ten seconds [1].", (await WriteAsync(writer)).Written);
-        Assert.Equal("Ten [1].", (await WriteAsync(writer)).Written);
-        Assert.Equal([true, false, false], _mock.Requests.Select(r => r.Body.TryGetProperty("temperature", out _)));
+        _mock.Reply(200, """data: {"choices":[{"finish_reason":"","delta":{"content":"Ten"}}]}""" + $"\n\ndata: {last}\n\n");
+        var answer = await WriteAsync();
+        Assert.Equal((written, notice), (answer.Written, answer.Notice));
+        Assert.False(_mock.Requests.Single().Body.TryGetProperty("temperature", out _));
     }
 
     [Fact]
@@ -190,10 +193,11 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
     {
         var message = new { role = "assistant", content = "Ten [1]." };
         var whole = new { id = "1", created = 1, model = "tiny", choices = new[] { new { index = 0, finish_reason = "stop", message } } };
-        Array.ForEach([whole, whole, whole], reply => _mock.Reply(200, reply));
+        _mock.Reply(400, "stream is not supported");
+        Array.ForEach([whole, whole], reply => _mock.Reply(200, reply));
         using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny", WriterLimits.Default);
         Assert.Equal(("Ten [1].", "Ten [1]."), ((await WriteAsync(writer)).Written, (await WriteAsync(writer)).Written));
-        Assert.Equal([true, false, false], _mock.Requests.Select(r => r.Body.TryGetProperty("stream", out _)));
+        Assert.Equal([true, false, false], _mock.Requests.Select(r => r.Body.GetProperty("stream").GetBoolean()));
     }
 
     [Fact]
@@ -265,9 +269,10 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         var stored = new StoredPassage("1", "s", "heater.md", passage, 1);
         var candidate = new Candidate(stored, 0);
         var quote = QuoteRange.Around(candidate).ToQuote(1);
-        var prompt = Prompt.Of("How long?", Prompt.Select([quote], [stored]), []);
-        var context = new AnswerContext("How long?", false, new Conversation("", [], []).Add("How long?")) { Prompt = prompt };
-        return writer.WriteAsync(new Answer(true, 1, [quote], null, null, default) { Context = context }, onText: null, default);
+        var prompt = new Prompt("How long?", [], writer.ContextTokens);
+        prompt.Add([stored], [], isWhole: true);
+        var answer = new Answer(true, 1, [quote], null, null, default) { Context = new("How long?", false, new("", [], [])) };
+        return writer.WriteAsync(prompt.AttachTo(answer, "How long?"), onText: null, default);
     }
 
     private void ReplyWithEmbeddings(int count) =>

@@ -48,6 +48,25 @@ public sealed class ConversationTests(Browser browser)
         AddManual);
 
     [ChromiumFact]
+    public Task Page_offers_a_model_and_follows_its_formatted_answer() => browser.RunAsync(
+        async world =>
+        {
+            await Expect(world.Page.Locator("#model code")).ToBeVisibleAsync();
+            var seen = new TaskCompletionSource<string>();
+            world.Library.Model = async (show, _) =>
+            {
+                await show($"## Care\n- **Weekly**, 2 * 3 * 4{new string('\n', 100)}`a[1]`");
+                return await seen.Task;
+            };
+            await world.AskAsync("About the group");
+            await Expect(world.Page.Locator(".written")).ToHaveTextAsync("Care • Weekly, 2 * 3 * 4 a[1]");
+            await Expect(world.Page.Locator(".written code")).ToBeInViewportAsync();
+            seen.SetResult("Done");
+            await Expect(world.Page.Locator(".stop")).ToHaveCountAsync(0);
+        },
+        AddManual);
+
+    [ChromiumFact]
     public Task Quote_shows_its_heading_and_its_items() => browser.RunAsync(
         async world =>
         {

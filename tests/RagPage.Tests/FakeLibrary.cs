@@ -17,6 +17,8 @@ internal sealed class FakeLibrary : ILibrary
 
     public ImmutableArray<Source> Sources => _sources;
 
+    public string? ModelCommand => Model is null ? "rag --chat-url URL" : null;
+
     public IndexingStatus Status { get; set; } = new(true, 0);
 
     public ImmutableArray<FileUpdate> Updates { get; set; } = [];

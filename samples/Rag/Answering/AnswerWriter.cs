@@ -1,4 +1,3 @@
-using System.ClientModel;
 using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.AI;
@@ -8,7 +7,7 @@ using MiniMilvus.Rag.Library;
 namespace MiniMilvus.Rag.Answering;
 
 /// <param name="Silence">How long the model may send nothing.</param>
-internal sealed record WriterLimits(int Chars, TimeSpan Silence)
+internal sealed record WriterLimits(int Chars, TimeSpan Silence, int ContextTokens = 4_096)
 {
     public static WriterLimits Default { get; } = new(4_000, ModelEndpoints.RequestTimeout);
 }
@@ -20,11 +19,14 @@ internal sealed class AnswerWriter(IChatClient client, string name, WriterLimits
     /// <summary>Stops a model that reasons endlessly. Each update is about one token.</summary>
     private const int UpdatesMax = 20_000;
 
-    private volatile bool _rejectsTemperature;
-    private volatile bool _cannotStream;
+    public int ContextTokens => limits.ContextTokens;
 
-    public static AnswerWriter Connect(ModelEndpoints endpoints, Uri address, string model, WriterLimits limits) =>
-        new(endpoints.CreateChatClient(address, model, limits.Silence), $"{model} at {address}", limits, TimeProvider.System);
+    /// <summary>More passages of a document would rarely fit.</summary>
+    public int DocumentPassagesMax => Math.Min(900, ContextTokens / 50);
+
+    public static AnswerWriter Connect(ModelEndpoints endpoints, Uri address, string model, WriterLimits limits) => new(
+        new LenientChatClient(endpoints.CreateChatClient(address, model, limits.Silence), model), $"{model} at {address}", limits,
+        TimeProvider.System);
 
     /// <inheritdoc cref="ILibrary.WriteAsync"/>
     public async Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct)
@@ -41,66 +43,27 @@ internal sealed class AnswerWriter(IChatClient client, string name, WriterLimits
         }
         if (reply.IsDeclined || WrittenText.IsRefusal(reply.Text))
         {
-            return (quoted with { IsUnsure = true })
+            return (quoted with { IsUnsure = quoted.IsKnown })
                 .WithNotice(reply.IsDeclined ? $"{name} declined to answer." : $"{name} found no answer in the passages.");
         }
         return reply.Text.Length == 0
             ? quoted.WithNotice(reply.Problem is null ? $"{name} wrote nothing." : $"{name} wrote no answer: {reply.Problem}")
-            : (quoted with { Written = reply.Text, Context = context with { Conversation = context.Conversation.Answered(reply.Text) } })
-                .WithNotice(reply.Problem is null ? null : $"The answer is incomplete: {reply.Problem}.");
+            : quoted.WithWritten(reply.Text).WithNotice(reply.Problem is null ? null : $"The answer is incomplete: {reply.Problem}.");
     }
 
     public void Dispose() => client.Dispose();
 
-    /// <summary>
-    /// Temperature 0 makes answers repeatable, but reasoning models reject it, and some endpoints cannot stream. A deployment can have any
-    /// name, so only the reply tells.
-    /// </summary>
+    /// <summary>Leaving the stream early closes the connection, which stops the model.</summary>
     private async Task ReadAsync(ChatMessage[] messages, Reply reply, Func<string, Task>? onText, CancellationToken ct)
     {
-        for (var streams = !_cannotStream; ;)
-        {
-            var options = _rejectsTemperature ? null : new ChatOptions { Temperature = 0 };
-            using var silence = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, silence.Token);
-            try
-            {
-                var updates = streams
-                    ? client.GetStreamingResponseAsync(messages, options, either.Token)
-                    : (await client.GetResponseAsync(messages, options, ct)).ToChatResponseUpdates().ToAsyncEnumerable();
-                await ReadAsync(updates, reply, onText, silence);
-                if (!streams || reply.Updates > 0)
-                {
-                    _cannotStream = !streams;
-                    return;
-                }
-                streams = false;
-            }
-            catch (ClientResultException e) when (options is not null && IsAbout(e, "temperature"))
-            {
-                _rejectsTemperature = true;
-            }
-            catch (ClientResultException e) when (streams && IsAbout(e, "stream"))
-            {
-                streams = false;
-            }
-        }
-
-        static bool IsAbout(ClientResultException e, string parameter) =>
-            e.Status is 400 or 422 && ModelEndpoints.BodyOf(e).Contains(parameter, StringComparison.OrdinalIgnoreCase);
-    }
-
-    /// <summary>Leaving the stream early closes the connection, which stops the model.</summary>
-    private async Task ReadAsync(
-        IAsyncEnumerable<ChatResponseUpdate> updates, Reply reply, Func<string, Task>? onText, CancellationTokenSource silence)
-    {
+        using var silence = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, silence.Token);
         var (output, finish) = (new StringBuilder(), (ChatFinishReason?)null);
-        await foreach (var update in updates)
+        await foreach (var update in client.GetStreamingResponseAsync(messages, options: null, either.Token))
         {
             silence.CancelAfter(Timeout.InfiniteTimeSpan); // A slow reader is not a silent model.
             finish = update.FinishReason ?? finish;
-            reply.IsDeclined |= finish == ChatFinishReason.ContentFilter
-                || update.Contents.OfType<ErrorContent>().Any(e => e is { ErrorCode: "Refusal", Message.Length: > 0 });
+            reply.IsDeclined |= finish == ChatFinishReason.ContentFilter;
             var visible = update.Text.Length == 0 ? reply.Text : WrittenText.Visible(output.Append(update.Text).ToString());
             if (WrittenText.Cut(visible, limits.Chars) is var text && text != reply.Text)
             {

@@ -19,6 +19,9 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     public const int QuotesMax = 3;
     public const int SearchLimitMax = 100;
 
+    private const string LocalModel = "--chat-url http://localhost:11434/v1 --chat-model llama3.2";
+    private const string ModelHint = $"To summarize or explain, restart with a language model: {LocalModel}";
+
     /// <summary>Sentences whose score is within this distance of the best are quoted too.</summary>
     private const double LeadMax = 2.5;
 
@@ -27,16 +30,19 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
 
     private readonly Ranker _ranker = new(embedder, crossEncoder);
 
+    /// <summary>The commands that connect a local language model, or null if one is connected.</summary>
+    public string? ModelCommand => writer is not null ? null : "ollama pull llama3.2 && "
+        + $"{(RagOptions.Checkout is null ? "minimilvus-rag" : "dotnet run -c Release --project samples/Rag --")} {LocalModel}";
+
     /// <summary>How many hits have their sentences ranked, for a value of <c>--passages</c>.</summary>
     public static int RankedPassages(int passages) => passages + Math.Max(1, passages * 2 / 5);
 
-    /// <param name="earlier">The client's <see cref="AnswerContext.Conversation"/>.</param>
+    /// <param name="earlier">Null for a single question, which reaches a language model only if a sentence is related to it.</param>
     /// <returns>The answer without a language model's text, and all sentences that were considered, best first.</returns>
     public async Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> QuoteAsync(
         string text, Conversation? earlier, PassageStore store, IEnumerable<string> sources, CancellationToken ct)
     {
         CheckLength(text);
-        earlier?.Check();
         var (start, embedding, searching) = (Stopwatch.GetTimestamp(), TimeSpan.Zero, TimeSpan.Zero);
         var searched = sources.Prepend("").ToList();
         var (reading, isFollowUp) = await FollowUp.ResolveAsync(text, earlier?.Subject ?? "", RetrieveAsync);
@@ -44,21 +50,38 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         // A copy under another name is ranked too, because the question may name that file.
         var distinct = reading.Hits.DistinctBy(hit => (hit.Passage.Heading, hit.Content));
         var ranking = await _ranker.RankAsync(question, reading.Vector, [.. distinct], ct);
-        var answer = Compose(question, ranking);
-        var history = isFollowUp ? await earlier!.WithoutWithdrawnAsync(ids => store.ServesAllAsync(ids, searched, ct)) : null;
-        var subject = history?.Subject ?? FollowUp.SubjectOf(text, answer.Quotes.FirstOrDefault());
-        var context = new AnswerContext(reading.Query, isFollowUp, (history ?? new(subject, [], [])).Add(text));
-        if (answer.IsKnown && writer is not null)
+        var context = new AnswerContext(reading.Query, isFollowUp, earlier ?? new("", [], [])) { Earlier = earlier };
+        var (answer, hasWords) = (Compose(question, ranking) with { Context = context }, ranking is [{ Signals.PassageWords: >= 0.5 }, ..]);
+        var isMatched = hasWords && answer is { IsKnown: true, IsUnsure: false };
+        var next = FollowUp.Advance(context.Conversation, text, answer, hasWords, reading.Hits);
+        answer = answer.WithNotice(writer is null && earlier is not null && !isMatched ? ModelHint : null);
+        answer = writer is null || (earlier is null && !answer.IsKnown)
+            ? answer with { Context = context with { Conversation = next.Add(text) } }
+            : await AddPromptAsync();
+        return (answer with { Timing = new(embedding, searching, Stopwatch.GetElapsedTime(start) - embedding - searching) }, ranking);
+
+        async Task<Answer> AddPromptAsync()
         {
-            var given = Prompt.Select(answer.Quotes, reading.Hits);
-            context = context with
-            {
-                Passages = [.. given.Select(p => p.Citation)], Prompt = Prompt.Of(text, given, history?.Turns ?? []),
-                Conversation = context.Conversation.Including(given.Select(p => p.Hit.Id)),
-            };
+            // Old evidence is preferably forgotten when the subject changes.
+            var isKept = next.Evidence.Length <= Conversation.EvidenceMax / (next.Subject == earlier?.Subject ? 1 : 2)
+                && (await store.GetAsync(next.Evidence, searched, ct)).Count == next.Evidence.Length;
+            next = isKept ? next : next.WithoutAnswers();
+            var quoted = answer.Quotes.Select(quote => reading.Hits.First(hit => Prompt.IsFrom(hit, quote)));
+            IEnumerable<StoredPassage>[] rankings =
+            [
+                quoted.Concat(reading.Hits).Where(hit => hit.Passage.Units.Length > 0).DistinctBy(hit => hit.Content),
+                await store.GetAsync([.. next.Turns.Reverse().SelectMany(turn => turn.Passages ?? [])], searched, ct),
+                earlier is not { Documents.Count: > 0, Subject.Length: > 0 } ? [] : await store.FindAsync(
+                    reading.Vector, Question.SearchTextOf(text), searched, QuotesMax, ct, FilterOf(earlier.Documents)),
+            ];
+            var (documents, isWhole) = earlier is null || next.Documents.Count == 0 || FollowUp.IsSpecific(text, isMatched)
+                ? ([], true)
+                : await new FileQueries(store).SampleAsync(FilterOf(next.Documents), writer.DocumentPassagesMax, searched, ct);
+            var found = rankings.SelectMany(hits => hits.Take(Prompt.HitsMax).Index()).OrderBy(hit => hit.Index).Select(hit => hit.Item);
+            var prompt = new Prompt(text, next.Turns, writer.ContextTokens);
+            prompt.Add([.. found.Where(hit => hit.Passage.Units.Length > 0)], documents, isWhole);
+            return prompt.AttachTo(answer with { Context = context with { Conversation = next } }, text);
         }
-        var timing = new AnswerTiming(embedding, searching, Stopwatch.GetElapsedTime(start) - embedding - searching);
-        return (answer with { Timing = timing, Context = context }, ranking);
 
         async Task<Retrieval> RetrieveAsync(string query)
         {
@@ -138,6 +161,9 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
             .WithNotice(scoring == Scoring.Words ? $"Ranked by words: the model does not know {question.Language.Name}." : null)
             .WithNotice(isForeign ? "The question and the best match are in different languages." : null);
     }
+
+    private static string FilterOf(IEnumerable<DocumentId> files) => string.Join(" or ", files.Select(
+        file => $"({PassageStore.In(PassageSchema.Source, [file.Source])} and {PassageStore.In(PassageSchema.Path, [file.Path])})"));
 
     private static void CheckLength(string text)
     {

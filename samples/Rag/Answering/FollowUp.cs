@@ -64,15 +64,42 @@ internal static partial class FollowUp
             select own.Count(all.Contains) + own.Count(headings.Contains)).DefaultIfEmpty().Max();
     }
 
+    /// <summary>Whether a question has its own words, and a passage with most of them answers it. Otherwise it may be a request.</summary>
+    public static bool IsSpecific(string question, bool isMatched) =>
+        isMatched && LanguageOf(question).Terms(question).Length > DependentTermsMax;
+
+    /// <summary>Moves the conversation to the subject and the document of the answer, unless the text is a follow-up or a remark.</summary>
+    /// <param name="hasWords">Whether the quoted passage has most of the words that were searched.</param>
+    public static Conversation Advance(Conversation earlier, string text, Answer answer, bool hasWords, IEnumerable<StoredPassage> hits)
+    {
+        var (language, best) = (LanguageOf(text), answer.Quotes.FirstOrDefault());
+        var terms = language.Terms(text);
+        // A few words match some sentence by chance, so they must also be a question or occur in a heading.
+        bool[] signs = [!answer.IsUnsure, hasWords && terms.Length > DependentTermsMax, text.AsSpan().ContainsAny("?？؟"),
+            terms.Length > EllipticTermsMax, terms.Intersect(language.Terms(best?.Heading ?? "")).Any()];
+        if (best is not null && !answer.Context!.IsFollowUp && signs.Count(sign => sign) >= 2)
+        {
+            earlier = earlier with { Subject = SubjectOf(text, best), Documents = [new(best.Source, best.Path)] };
+        }
+        var named = hits.Select(hit => new DocumentId(hit.Source, hit.Path)).Distinct().ToLookup(
+            file => language.Terms(NameOf(file)).Select(term => terms.Contains(term) ? 1.0 : 0).DefaultIfEmpty().Average());
+        var share = named.Select(group => group.Key).DefaultIfEmpty().Max();
+        return share == 0 || named[share].Take(2).ToList() is not [var first, ..] files || files.SequenceEqual(earlier.Documents) ? earlier
+            : share == 1 ? earlier with { Subject = NameOf(first), Documents = files }
+            : earlier with { Documents = [.. earlier.Documents.Take(1).Union(files)] }; // Part of a name may occur by chance.
+    }
+
+    public static string NameOf(DocumentId file) => Path.GetFileNameWithoutExtension(file.Path).Replace('_', ' ');
+
     /// <summary>
     /// The words of a question that occur in the headings of its answer or, if there are none, all but its stop words. The subject thus
     /// holds no text of a document, which could be withdrawn later.
     /// </summary>
-    public static string SubjectOf(string question, Quote? best)
+    private static string SubjectOf(string question, Quote best)
     {
         var language = LanguageOf(question);
         var terms = language.Terms(question);
-        var inHeadings = terms.Intersect(language.Terms(best?.Heading ?? "")).ToArray();
+        var inHeadings = terms.Intersect(language.Terms(best.Heading)).ToArray();
         return string.Join(' ', language.Find(question, inHeadings.Length > 0 ? inHeadings : terms)
             .Select(token => question.Substring(token.Start, token.Length)).Distinct().Take(SubjectWordsMax));
     }

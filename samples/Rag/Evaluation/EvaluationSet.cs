@@ -68,7 +68,7 @@ internal sealed record EvaluationCollection(string Name, string Folder, string U
     public static IReadOnlyList<EvaluationCollection> LoadAll(string root) =>
         [.. Directory.GetFiles(root, "*.json").Order(StringComparer.Ordinal).Select(Load)];
 
-    private static IEnumerable<string> Ancestors(string? folder) =>
+    public static IEnumerable<string> Ancestors(string? folder) =>
         folder is null ? [] : Ancestors(Path.GetDirectoryName(folder)).Prepend(folder);
 
     private static EvaluationCollection Load(string file)

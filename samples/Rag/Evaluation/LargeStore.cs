@@ -76,10 +76,10 @@ internal sealed class LargeStore(MilvusClient client, Embedder embedder, string 
         IReadOnlyList<EvaluationCollection> collections, GeneratedDocuments generated)
     {
         var folders = collections.Select(c => (c.Name, Files: FolderScan.Find(c.Folder)))
-            .Append((ProjectDocumentation.Id, ProjectDocumentation.Files()));
+            .Append((ProjectDocumentation.Id, FolderScan.Find(Path.GetFullPath("../../../../docs", EvaluationCollection.DefaultRoot))));
         foreach (var (source, files) in folders)
         {
-            foreach (var file in files.Where(f => f.SkippedBecause is null))
+            foreach (var file in files.Where(f => f.SkippedBecause is null && (source != ProjectDocumentation.Id || IsPage(f))))
             {
                 yield return (source, file.Path, Cut(file.Path, File.ReadAllBytes(file.FullPath)));
             }
@@ -88,6 +88,8 @@ internal sealed class LargeStore(MilvusClient client, Embedder embedder, string 
         {
             yield return (nameof(GeneratedDocuments), name, Cut(name, Encoding.UTF8.GetBytes(text)));
         }
+
+        static bool IsPage(FoundFile file) => Path.GetExtension(file.Path) == ".md";
 
         static ImmutableArray<Passage> Cut(string path, byte[] content) => Chunker.Cut(path, DocumentReader.Read(path, content));
     }

@@ -49,6 +49,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private readonly bool _hasDocumentation;
     private readonly LibraryOptions _options;
     private readonly SourceSync _sync;
+    private volatile Conversation? _lastDrop;
 
     private DocumentLibrary(
         LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, bool hasWords)
@@ -73,6 +74,8 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public Task Changed => _sources.Changed.Next;
 
     public IndexingStatus Status => ScopeOf([]).Status;
+
+    public string? ModelCommand => _answerer.ModelCommand;
 
     public ImmutableArray<FileUpdate> Updates => _indexer.Updates.Latest();
 
@@ -172,10 +175,13 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
         async Task<SourceDescription> CopyAsync()
         {
+            var added = new List<DocumentId>();
             foreach (var file in files)
             {
-                await _dropped.AddAsync(file, ct);
+                added.Add(new(DroppedFolder.Id, await _dropped.AddAsync(file, ct)));
             }
+            var subject = added is [var only] ? FollowUp.NameOf(only) : "";
+            _lastDrop = new(subject, [], []) { Documents = [.. added.Take(Conversation.DocumentsMax)], Drop = Guid.NewGuid() };
             return _sources.Find(DroppedFolder.Id) ?? new(DroppedFolder.Id, DroppedFolder.Name, null, true, _sources.NextNumber, []);
         }
     }
@@ -215,7 +221,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     /// <summary>Answers from the scope's sources and from typed sentences.</summary>
     public async Task<Answer> AskAsync(string question, Scope scope, CancellationToken ct) =>
-        await WriteAsync(await QuoteAsync(question, earlier: null, scope, ct), onText: null, ct);
+        await WriteAsync(await FindQuotesAsync(question, earlier: null, scope, ct), onText: null, ct);
 
     public Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct) =>
         _answerer.WriteAsync(quoted, onText, ct);
@@ -224,6 +230,18 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         QuoteAsync(question, earlier, ScopeOf([]), ct);
 
     public async Task<Answer> QuoteAsync(string question, Conversation? earlier, Scope scope, CancellationToken ct)
+    {
+        var drop = scope.Ids.Contains(DroppedFolder.Id) ? _lastDrop : null;
+        earlier = earlier?.Checked() is { Drop: { } seen } && drop is not null && drop.Drop != seen
+            ? earlier with { Subject = drop.Subject, Documents = drop.Documents }
+            : earlier ?? new("", [], []) { Documents = drop?.Documents ?? [] };
+        earlier = earlier with { Documents = scope.OrNewest(earlier.Documents), Drop = null };
+        var answer = await FindQuotesAsync(question, earlier, scope, ct);
+        var next = answer.Context!.Conversation with { Drop = drop?.Drop ?? Guid.Empty };
+        return answer with { Context = answer.Context with { Conversation = next } };
+    }
+
+    private async Task<Answer> FindQuotesAsync(string question, Conversation? earlier, Scope scope, CancellationToken ct)
     {
         // Read before the search: a file that is finished in the meantime may have been missed.
         var (pending, vectors) = (scope.Ids.Sum(id => _sources.FilesOf(id)?.Pending ?? 0), scope.Status.PendingVectors);
@@ -361,7 +379,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     {
         if (_sources.Find(run.Source) is not { Folder: { } place } source)
         {
-            return run.Source == ProjectDocumentation.Id ? ProjectDocumentation.Files() : _dropped.Files();
+            return run.Source == ProjectDocumentation.Id ? FolderScan.Find(ProjectDocumentation.Folder) : _dropped.Files();
         }
         var found = FolderScan.Find(place, run.Scopes, new() { DataFolder = _options.DataFolder, IsUnmounted = IsUnmounted });
         if (found is [{ SkippedBecause: SkippedFiles.Denied }])

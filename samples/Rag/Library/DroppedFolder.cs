@@ -13,7 +13,8 @@ internal sealed class DroppedFolder(string root)
     /// <summary>
     /// Keeps a copy. A file of the same name is replaced when it looks like an earlier state of this one, else both stay.
     /// </summary>
-    public async Task AddAsync(DroppedFile file, CancellationToken ct)
+    /// <returns>The path of the copy within the source.</returns>
+    public async Task<string> AddAsync(DroppedFile file, CancellationToken ct)
     {
         using var content = new MemoryStream();
         await using (var stream = file.Open())
@@ -32,6 +33,7 @@ internal sealed class DroppedFolder(string root)
         var temporary = path + "~";
         await File.WriteAllBytesAsync(temporary, bytes, ct);
         File.Move(temporary, path, overwrite: true);
+        return Path.GetRelativePath(root, path).Replace('\\', '/');
     }
 
     public void Clear()

@@ -20,6 +20,9 @@ internal interface ILibrary
 
     IndexingStatus Status { get; }
 
+    /// <inheritdoc cref="Answerer.ModelCommand"/>
+    string? ModelCommand { get; }
+
     /// <summary>The latest changes to watched files, oldest first.</summary>
     ImmutableArray<FileUpdate> Updates { get; }
 
@@ -117,6 +120,15 @@ internal sealed record Answer(
 
     public AnswerContext? Context { get; init; }
 
+    /// <summary>In a conversation, the model decides whether it knows. An unsure quote then stays only if the model cites it.</summary>
+    public Answer WithWritten(string text)
+    {
+        var context = Context! with { Conversation = Context!.Conversation.Answered(text, Context.Passages.Select(p => p.Number)) };
+        var quotes = Quotes.RemoveAll(quote => IsUnsure && !WrittenText.CitationsIn(text).Contains(quote.Number));
+        var answer = this with { Written = text, Context = context };
+        return context.Earlier is null ? answer : answer with { IsKnown = true, IsUnsure = false, Nearest = null, Quotes = quotes };
+    }
+
     /// <summary>Appends a sentence to <see cref="Notice"/>; null adds nothing.</summary>
     public Answer WithNotice(string? notice) =>
         notice is null ? this : this with { Notice = Notice is null ? notice : $"{Notice} {notice}" };
@@ -126,6 +138,9 @@ internal sealed record Answer(
 /// <param name="Conversation">To be sent with the next question.</param>
 internal sealed record AnswerContext(string Query, bool IsFollowUp, Conversation Conversation)
 {
+    /// <summary>To be sent when the same question is asked again. Null for a single question.</summary>
+    public Conversation? Earlier { get; init; }
+
     /// <summary>The passages of <see cref="Prompt"/>, which the written answer cites.</summary>
     public ImmutableArray<Quote> Passages { get; init; } = [];
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Rag.Answering;
 
 namespace MiniMilvus.Rag.Library;
 
@@ -20,4 +21,14 @@ internal sealed class Scope(IReadOnlyList<string> folders, SourceList sources, S
     public IndexingStatus Status => sync.StatusOf(Ids);
 
     public ImmutableArray<FileUpdate> Updates => IsSelection ? updates.Latest(Ids) : updates.Renumbered(Ids);
+
+    /// <summary>Those of the documents that are in this scope or, if there are none, the most recently changed files.</summary>
+    public List<DocumentId> OrNewest(IEnumerable<DocumentId> documents) =>
+        documents.Where(file => Ids.Contains(file.Source) && sources.FilesOf(file.Source)?[file.Path].Passages > 0).ToList() is [_, ..] kept
+            ? kept
+            : [.. (from id in Ids
+                   from file in sources.FilesOf(id)?.Within("") ?? []
+                   where file.Passages > 0
+                   orderby file.Modified descending
+                   select new DocumentId(id, file.Path)).Take(3)];
 }

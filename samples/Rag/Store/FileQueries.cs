@@ -32,6 +32,22 @@ internal sealed class FileQueries(PassageStore store)
     public async Task<string> TextAsync(ListedFile file, CancellationToken ct) =>
         string.Concat((await store.PassagesAsync(file.Source, file.Path, ct)).Select(p => p.Passage.Text));
 
+    /// <summary>Evenly spaced passages of the files' current versions, and whether they are all.</summary>
+    public async Task<(List<StoredPassage> Passages, bool IsWhole)> SampleAsync(
+        string filter, int count, IEnumerable<string> sources, CancellationToken ct)
+    {
+        var heads = await store.ScanAsync($"{PassageSchema.Ordinal} == 0 and ({filter})", [PassageSchema.FilePassages], PageRows, ct)
+            .SelectMany(page => page.Column<string>(PassageSchema.Id).Data.Zip(page.Column<long>(PassageSchema.FilePassages).Data))
+            .ToListAsync(ct);
+        var ids = heads.SelectMany(h => Spread((int)h.Second, count / heads.Count), (h, i) => $"{PassageStore.VersionOf(h.First)}#{i:D6}");
+        var passages = await store.GetAsync([.. ids], sources, ct);
+        return (passages.FindAll(p => p.Passage.Units.Length > 0), passages.Count == heads.Sum(head => head.Second));
+    }
+
+    /// <summary>At most <paramref name="count"/> evenly spaced indexes, from the first to the last.</summary>
+    public static IEnumerable<int> Spread(int length, int count) =>
+        Enumerable.Range(0, Math.Clamp(count, 0, length)).Select(i => i * (length - 1) / Math.Max(1, Math.Min(count, length) - 1));
+
     public bool IsServed(ListedFile file) => store.IsServed(file.Source, file.Path);
 
     /// <summary>The passages of each file that contains a text, ignoring case. LIKE would miss a match that spans two passages.</summary>

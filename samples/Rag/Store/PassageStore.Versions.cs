@@ -78,9 +78,9 @@ internal sealed partial class PassageStore
         await DeleteAsync(rows.Select(r => r.Id).Where(id => !kept.Contains(VersionOf(id))).Reverse());
     }
 
-    private static string VersionOf(string id) => id.Split('#')[0];
+    public static string VersionOf(string id) => id.Split('#')[0];
 
-    private static string In(string field, IEnumerable<string> values) => $"{field} in [{string.Join(", ", values.Select(Filter.Quote))}]";
+    public static string In(string field, IEnumerable<string> values) => $"{field} in [{string.Join(", ", values.Select(Filter.Quote))}]";
 
     private async Task<List<PassageRow>> HeadsAsync(string source, IEnumerable<string> paths, CancellationToken ct)
     {

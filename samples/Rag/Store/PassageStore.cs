@@ -132,14 +132,15 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
             .OrderBy(hit => hit.Index).Select(hit => hit.Item).DistinctBy(hit => hit.Id)];
     }
 
-    /// <summary>Whether questions about these sources can still find every one of the passages.</summary>
-    public async Task<bool> ServesAllAsync(IReadOnlyCollection<string> ids, IEnumerable<string> sources, CancellationToken ct)
+    /// <summary>Those of the passages that questions about these sources can still find, in the given order.</summary>
+    public async Task<List<StoredPassage>> GetAsync(IReadOnlyCollection<string> ids, IEnumerable<string> sources, CancellationToken ct)
     {
-        ids = [.. ids.Union(ids.Select(id => $"{VersionOf(id)}#{0:D6}"))]; // A marker in the head hides the other rows.
-        var rows = await QueryAsync(
-            $"{In(PassageSchema.Id, ids)} and {In(PassageSchema.Source, sources)}", [PassageSchema.Source, PassageSchema.Path], ct);
-        return rows.Column<string>(PassageSchema.Source).Data.Zip(rows.Column<string>(PassageSchema.Path).Data)
-            .Count(file => IsServed(file.First, file.Second)) == ids.Count;
+        var filter = $"{In(PassageSchema.Id, ids.Union(ids.Select(HeadOf)))} and {In(PassageSchema.Source, sources)}";
+        var rows = (ids.Count == 0 ? [] : PassageRow.ReadPassages(await QueryAsync(filter, PassageSchema.PassageFields, ct)))
+            .Where(row => IsServed(row.Source, row.Path)).ToDictionary(row => row.Id);
+        return [.. ids.Where(id => rows.ContainsKey(id) && rows.ContainsKey(HeadOf(id))).Select(id => rows[id])];
+
+        static string HeadOf(string id) => $"{VersionOf(id)}#{0:D6}"; // A marker in the head hides the other rows.
     }
 
     /// <summary>The passages nearest to a vector among those of the sources and the typed sentences.</summary>

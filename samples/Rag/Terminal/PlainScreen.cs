@@ -31,33 +31,30 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
     public async Task<Answer> ShowAsync(string question, Func<Action<AnswerUpdate>, Task<Answer>> ask, Action stop)
     {
         output.WriteLine($"Q: {question}");
-        var (label, shown) = ("", "");
-        var answer = await ask(update => Write(update.Quoted, update.Written));
-        Write(answer, answer.Written ?? "");
-        Write(null, "");
+        var shown = "";
+        var answer = await ask(update => Write(update.Written));
+        Write(answer.Written ?? "");
+        Write("");
         ShowEvidence(answer);
         return answer;
 
         // Printed text cannot be taken back, so a text that replaces it starts on a new line.
-        void Write(Answer? known, string? text)
+        void Write(string? text)
         {
-            label = known is null ? label : LabelOf(known);
             if (text is not null && text != shown)
             {
                 output.Write(shown.Length > 0 && text.StartsWith(shown, StringComparison.Ordinal)
                     ? text[shown.Length..]
-                    : $"{(shown.Length > 0 ? output.NewLine : "")}{(text.Length > 0 ? $"{label}: {text}" : "")}");
+                    : $"{(shown.Length > 0 ? output.NewLine : "")}{(text.Length > 0 ? $"A: {text}" : "")}");
                 output.Flush();
                 shown = text;
             }
         }
     }
 
-    private static string LabelOf(Answer answer) => answer.IsUnsure ? "A (unsure)" : "A";
-
     private void ShowEvidence(Answer answer)
     {
-        var label = LabelOf(answer);
+        var label = answer.IsUnsure ? "A (unsure)" : "A";
         if (!answer.IsKnown)
         {
             output.WriteLine($"A: {Wording.Unknown}");

@@ -20,14 +20,16 @@ internal sealed class TerminalChat(RagOptions options, IScreen screen, SharedSto
             await AskAsync(question, options.Folders, ct);
             return;
         }
-        screen.Info($"Ask a question. '+ some sentence' adds a sentence, {NewConversation} forgets the subject, an empty line exits.");
+        var keepsPage = options.PagePort is not null && !Console.IsInputRedirected;
+        var exit = keepsPage ? "Ctrl+C" : "an empty line";
+        screen.Info($"Ask a question. '+ some sentence' adds a sentence, {NewConversation} forgets the subject, {exit} exits.");
         var line = screen.Prompt();
         if (line is null && options.PagePort is not null)
         {
             screen.Info("No interactive input: the page is served until this program is stopped.");
             await Task.Delay(Timeout.Infinite, ct);
         }
-        for (; line?.Trim() is { Length: > 0 } asked; line = screen.Prompt())
+        for (; line?.Trim() is { } asked && (asked.Length > 0 || keepsPage); line = screen.Prompt())
         {
             await UserErrors.TryAsync(screen.Error, async () =>
             {
@@ -35,11 +37,11 @@ internal sealed class TerminalChat(RagOptions options, IScreen screen, SharedSto
                 {
                     _conversation = null;
                 }
-                else if (!asked.StartsWith('+'))
+                else if (asked is [not '+', ..])
                 {
                     await AskAsync(asked, folders: [], ct);
                 }
-                else if (asked[1..].Trim() is { Length: > 0 } sentence)
+                else if (asked is ['+', .. var rest] && rest.Trim() is { Length: > 0 } sentence)
                 {
                     screen.Show(await store.CallAsync<NoteReceipt>("note", folders: [], sentence, ct));
                 }
@@ -61,7 +63,7 @@ internal sealed class TerminalChat(RagOptions options, IScreen screen, SharedSto
             }
             catch (OperationCanceledException) when (partial is not null && !ct.IsCancellationRequested)
             {
-                return partial.WithNotice("Stopped.");
+                return (partial.Written is { Length: > 0 } text ? partial.WithWritten(text) : partial).WithNotice("Stopped.");
             }
 
             void OnUpdate(AnswerUpdate update)

@@ -34,6 +34,7 @@ internal sealed class StateStream(PageParts parts, IndexingJobs jobs, Cancellati
             {
                 ("limits", parts.Limits), ("server", parts.Server.State), ("sources", parts.Library.Sources),
                 ("jobs", jobs.WithVectorFront(parts.Library)), ("updates", parts.Library.Updates),
+                ("model", parts.Library.ModelCommand ?? ""),
             })
             {
                 var json = JsonSerializer.Serialize(value, PageJson.Options);

@@ -65,7 +65,7 @@ public sealed class AnswerWriterTests
     private async Task<Answer> WriteAsync(ScriptedChat model)
     {
         using var writer = model.AsWriter(_time);
-        var context = new AnswerContext("When?", false, new Conversation("", [], []).Add("When?")) { Prompt = Prompt.Of("When?", [], []) };
+        var context = new AnswerContext("When?", false, new Conversation("", [], []).Add("When?")) { Prompt = [new("user", "When?")] };
         return await writer.WriteAsync(new Answer(true, 1, [], null, null, default) { Context = context }, ShowAsync, default);
 
         Task ShowAsync(string text)

@@ -12,6 +12,7 @@ public sealed partial class ExampleQuestionTests(LibraryServer server) : IClassF
     {
         ["What happens after kill -9?"] = "replays the log",
         ["What is a timetick?"] = "message gets when it enters the log",
+        ["How do I connect Ollama?"] = "--chat-model",
     };
 
     [Fact]

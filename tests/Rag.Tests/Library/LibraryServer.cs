@@ -52,14 +52,15 @@ public sealed class LibraryServer : IAsyncLifetime
 
     internal async Task<DocumentLibrary> OpenAsync(
         string alias, string model = "one", bool refit = false, MilvusClient? client = null,
-        Func<LibraryOptions, LibraryOptions>? configure = null, Embedder? embedder = null, AnswerWriter? writer = null)
+        Func<LibraryOptions, LibraryOptions>? configure = null, Embedder? embedder = null, AnswerWriter? writer = null,
+        double? threshold = 0)
     {
         embedder ??= Model.As(model);
         client ??= Client;
         var options = new LibraryOptions(alias, Path.Combine(FolderOf(alias), "dropped"), refit, HasDocumentation: false);
         return await DocumentLibrary.OpenAsync(
             configure?.Invoke(options) ?? options, client, client, embedder,
-            new Answerer(embedder, crossEncoder: null, 50, threshold: 0, writer), progress: null, default);
+            new Answerer(embedder, crossEncoder: null, 50, threshold, writer), progress: null, default);
     }
 
     internal GrpcChannel Channel(HttpMessageHandler handler) => GrpcChannel.ForAddress(

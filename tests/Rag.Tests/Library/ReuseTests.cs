@@ -19,7 +19,8 @@ public sealed class ReuseTests : IDisposable
     public async Task Editing_one_paragraph_of_100_pages_embeds_at_most_three_passages(bool hasHeadings)
     {
         var length = 0;
-        var blocks = ProjectDocumentation.Files().Select(f => DocumentReader.Read(f.Path, File.ReadAllBytes(f.FullPath)))
+        var blocks = FolderScan.Find(Path.Combine(RagOptions.Checkout!, "docs")).Where(f => Path.GetExtension(f.Path) == ".md")
+            .Select(f => DocumentReader.Read(f.Path, File.ReadAllBytes(f.FullPath)))
             .SelectMany(d => d.Blocks.Select(b => (b.Kind, Text: d.CleanText.Substring(b.Start, b.Length))))
             .Where(b => b.Kind == TextBlockKind.Heading ? hasHeadings : b.Kind != TextBlockKind.Code && b.Text.Length < 500)
             .DistinctBy(b => b.Text).TakeWhile(b => (length += b.Text.Length) < 200_000).ToList();

@@ -1,5 +1,8 @@
-// The parts of an answer. A language model's output is text like any other: it gets no markup, links or images.
+// The parts of an answer. A language model's output gets emphasis, bullets and code, but never HTML, links or images.
 import { el } from './dom.js';
+
+// A code block, inline code, a heading, bold and italic text.
+const MARKDOWN = /```.*\n([^]*?)\n *```|`([^`\n]+)`|^#{1,6} (.+)|\B\*\*(\S.*?)\*\*|\B\*([^\s*][^*\n]*)\*\B/m;
 
 /** @param open Shows a quote or passage in its document. */
 export function answerBody(answer, open) {
@@ -12,10 +15,16 @@ export function answerBody(answer, open) {
   }
 
   /** [2] and [2, 5] link to the passages of those numbers. */
-  const written = text => text.split(/(\[\d+(?:, ?\d+)*\])/).map((piece, i) => i % 2 === 0 ? piece : piece.match(/\d+/g).map(number => {
+  const cited = text => text.split(/(\[\d+(?:, ?\d+)*\])/).map((piece, i) => i % 2 === 0 ? piece : piece.match(/\d+/g).map(number => {
     const source = [...passages, ...answer.quotes].find(one => one.number === Number(number));
     return source ? cite(source, `[${number}]`) : `[${number}]`;
   }));
+
+  const written = text => text.split(MARKDOWN).map((piece, i) => piece && [
+    () => cited(piece.replace(/(^|\n)( *)[-*] (?=\S|$)/g, (all, line, indent) => line || i === 0 ? `${line}${indent}• ` : all)),
+    () => el('code', {}, piece), () => el('code', {}, piece),
+    () => el('strong', {}, written(piece)), () => el('strong', {}, written(piece)), () => el('em', {}, cited(piece)),
+  ][i % 6]());
 
   const quoted = quote => el('div', { class: 'quote' }, heading(quote), sentences(quote), cite(quote));
 
@@ -24,9 +33,9 @@ export function answerBody(answer, open) {
     nearest && quoted(nearest),
   ];
 
+  if (answer.written) return el('div', { class: 'answer' }, el('div', { class: 'written' }, written(answer.written)), !answer.isUnsure && answer.quotes.map(quoted));
   return el('div', { class: answer.isKnown && !answer.isUnsure ? 'answer' : 'answer muted' },
     answer.isUnsure && el('p', { class: 'unsure' }, el('strong', {}, 'Unsure'), ' This is the best match, but it may not answer your question.'),
-    answer.written ? el('div', { class: 'written' }, written(answer.written)) : null,
     answer.isKnown ? answer.quotes.map(quoted) : unknown(answer));
 }
 

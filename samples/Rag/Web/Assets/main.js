@@ -27,6 +27,7 @@ const drop = mountDrop(notify);
 
 follow({
   limits: drop.setLimits,
+  model: command => { [byId('model').hidden, byId('model').lastChild.textContent] = [!command, command]; },
   server: server.showServer,
   jobs: sources.showJobs,
   updates: value => showUpdates(value, [reader, talk]),

@@ -6,7 +6,7 @@ const KEPT_MAX = 50;
 const FOLLOWED_MAX = 3; // Each answer costs about half a second of CPU.
 const REFRESH_PAUSE_MS = 1000;
 const KEY = 'minimilvus.talk';
-const EXAMPLES = ['What happens after kill -9?', 'What is a timetick?'];
+const EXAMPLES = ['What happens after kill -9?', 'What is a timetick?', 'How do I connect Ollama?'];
 
 /** The questions and answers, which survive a reload of the tab. */
 export function mountTalk({ open, log, onAdded }) {
@@ -90,11 +90,13 @@ export function mountTalk({ open, log, onAdded }) {
     try {
       entry.answer = await chat(entry.question, entry.earlier, partial => {
         if (!entry.answer) {
-          element.lastChild.replaceWith(stopButton, answerBody(partial, open));
+          element.lastChild.before(stopButton);
           element.scrollIntoView({ block: 'nearest' });
           stopWriting = stop;
         }
-        element.lastChild.replaceWith(answerBody(entry.answer = partial, open));
+        const isFollowing = element.getBoundingClientRect().bottom <= form.getBoundingClientRect().bottom; // Unless the user scrolled up.
+        if ((entry.answer = partial).written != null) element.lastChild.replaceWith(answerBody({ ...partial, quotes: [] }, open));
+        if (isFollowing) element.scrollIntoView({ block: 'end' });
       }, stop.signal);
     } catch (error) {
       if (!entry.answer) throw error;
@@ -126,7 +128,7 @@ export function mountTalk({ open, log, onAdded }) {
     while (stale.size > 0) {
       for (const entry of [...stale]) {
         stale.delete(entry);
-        await chat(entry.question, entry.earlier).then(answer => update(entry, answer))
+        await chat(entry.question, entry.answer.context?.earlier ?? entry.earlier).then(answer => update(entry, answer))
           .catch(error => update(entry, { ...entry.answer, notice: `This answer may be out of date. ${error.message}` }));
       }
       if (stale.size > 0) await new Promise(resolve => setTimeout(resolve, REFRESH_PAUSE_MS)); // Leaves CPU for a bulk load.
