@@ -96,6 +96,10 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(503, null, "busy", 1 + BoundedRetryPolicy.RetriesMax, "HTTP 503: busy")]
     [InlineData(429, "86400", "daily quota", 1, "HTTP 429: daily quota")]
+    [InlineData(429, null, """{"error":{"message":"No credit.","code":"insufficient_quota"}}""", 1, "HTTP 429: No credit.")]
+    [InlineData(429, null, "Retry in 99999999999999999999s", 1, "HTTP 429: Retry in")]
+    [InlineData(404, null, """[{"error":{"message":"model \"x\" not found"}}]""", 1, "HTTP 404: model \"x\" not found")]
+    [InlineData(200, null, """{"error":"Unexpected endpoint"}""", 1, "Unexpected endpoint")]
     [InlineData(401, null, "no such\nkey", 1, "HTTP 401: no such key")]
     [InlineData(413, null, "too many", 1, "too many (The request had 2 texts; --embeddings-batch lowers that.)")]
     [InlineData(200, null, """{"data":[]}""", 1, "0 embeddings for 2 texts")]
@@ -113,6 +117,45 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         Assert.Contains(expected, error.Message, StringComparison.Ordinal);
         Assert.Equal(attempts, _mock.Requests.Count);
     }
+
+    [Theory]
+    [InlineData("""[{"error":{"details":[{"retryDelay": "30s"}]}}]""", 120)]
+    [InlineData("Please retry in 19.2s.", 80)]
+    [InlineData("slow down", 75)]
+    public async Task Rate_limit_is_waited_for_and_a_batch_above_the_quota_stays_halved(string body, int seconds)
+    {
+        using var embedder = await OpenEmbedderAsync();
+        _mock.Model = text => [1, text.Length];
+        for (var i = 0; i <= BoundedRetryPolicy.RetriesMax; i++)
+        {
+            _mock.Reply(429, body);
+        }
+        var texts = Enumerable.Range(1, 20).Select(length => new string('x', length)).ToList();
+        Assert.Equal(Enumerable.Range(1, 20), (await embedder.EmbedAsync(texts, default)).Select(v => (int)(v.Span[1] / v.Span[0] + 0.5)));
+        await embedder.EmbedAsync(texts, default);
+        Assert.Equal([20, 20, 20, 20, 20, 10, 10, 10, 10], _mock.Requests.Select(r => r.Body.GetProperty("input").GetArrayLength()));
+        Assert.Equal(seconds, _time.Waits.Sum(wait => wait.TotalSeconds));
+    }
+
+    [Fact]
+    public async Task Ranking_sends_few_texts_and_does_not_wait_for_a_rate_limit()
+    {
+        _mock.Model = _ => [1, 0];
+        using var embedder = await Embedder.RemoteAsync(_endpoints, _mock.Address, "tiny", 64, default);
+        Array.ForEach([429, 429], status => _mock.Reply(status, "slow down"));
+        var found = Enumerable.Range(0, 100)
+            .Select(i => new StoredPassage($"{i}", "", "", CarryOver.Note($"Box {i} is here."), 0, HasVector: i < 50)).ToList();
+        var question = Question.Of("Where is box 99?", found, isBuiltIn: false);
+        var ranking = await new Ranker(embedder, crossEncoder: null).RankAsync(question, (float[])[1, 0], found, default);
+        Assert.Equal(("99", 25, 0), (ranking[0].Passage.Id, SentTexts().Count(text => text != ModelProbe.Text), _time.Waits.Count));
+    }
+
+    [Theory]
+    [InlineData("http://localhost:11434", "http://localhost:11434/v1")]
+    [InlineData("http://localhost:11434/v1/", "http://localhost:11434/v1/")]
+    [InlineData("http://localhost:8080", "http://localhost:8080/")]
+    public void Bare_ollama_address_means_its_v1_api(string given, string used) =>
+        Assert.Equal(new Uri(used), ModelEndpoints.ApiOf(new Uri(given)));
 
     [Fact]
     public async Task Query_string_of_the_address_is_kept()

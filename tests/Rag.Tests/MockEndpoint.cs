@@ -25,6 +25,9 @@ internal sealed class MockEndpoint : IAsyncDisposable
 
     public ConcurrentQueue<(string Target, string? Authorization, JsonElement Body)> Requests { get; } = new();
 
+    /// <summary>Embeds each text of a request for which no reply is queued.</summary>
+    public Func<string, float[]>? Model { get; set; }
+
     public Task StartAsync() => _server.StartAsync();
 
     /// <param name="body">A string is sent as it is, anything else as JSON.</param>
@@ -38,6 +41,11 @@ internal sealed class MockEndpoint : IAsyncDisposable
         var (request, response) = (context.Request, context.Response);
         var body = await JsonSerializer.DeserializeAsync<JsonElement>(request.Body);
         Requests.Enqueue((request.Path + request.QueryString, request.Headers.Authorization, body));
+        if (_replies.IsEmpty && Model is { } model)
+        {
+            var texts = body.GetProperty("input").EnumerateArray();
+            Reply(200, new { data = texts.Select((text, index) => new { index, embedding = model(text.GetString()!) }) });
+        }
         var reply = _replies.TryDequeue(out var next) ? next : (Status: 404, Body: "unexpected request", RetryAfter: null);
         (response.StatusCode, response.ContentType, response.Headers.RetryAfter) =
             (reply.Status, reply.Body.StartsWith("data:", StringComparison.Ordinal) ? "text/event-stream" : "application/json",

@@ -13,6 +13,7 @@ internal sealed class Ranker(Embedder embedder, CrossEncoder? crossEncoder)
 {
     public const int RerankedMax = 20;
     public const int EmbeddedMax = 3 * RerankedMax;
+    private const int EndpointPassagesMax = 5;
 
     private readonly SentenceEmbedder _sentences = new(embedder);
 
@@ -26,11 +27,14 @@ internal sealed class Ranker(Embedder embedder, CrossEncoder? crossEncoder)
             // To the built-in model, any two texts in a language that it does not know look similar.
             return Sorted(ranking);
         }
-        var pending = await _sentences.EmbedAsync(passages.Where(p => !p.HasVector).Select(p => PassageEmbedder.TextOf(p.Passage)), ct);
+        // An endpoint may count each text against a quota.
+        var (passagesMax, sentencesMax) = embedder.Probe is null ? (passages.Count, EmbeddedMax) : (EndpointPassagesMax, RerankedMax);
+        var pending = await _sentences.EmbedAsync(
+            passages.Where(p => !p.HasVector).Take(passagesMax).Select(p => PassageEmbedder.TextOf(p.Passage)), ct);
         ranking = Sorted(ranking.Select(c => c with { Signals = c.Signals with { PassageSimilarity = SimilarityOf(c.Passage) } }));
-        var similarities = await _sentences.SimilaritiesAsync(vector, [.. ranking.Take(EmbeddedMax)], ct);
+        var similarities = await _sentences.SimilaritiesAsync(vector, [.. ranking.Take(sentencesMax)], ct);
         var embedded = ranking.Zip(similarities, (c, similarity) => c with { Signals = c.Signals with { Similarity = similarity } });
-        ranking = [.. Sorted(embedded), .. ranking.Skip(EmbeddedMax)];
+        ranking = [.. Sorted(embedded), .. ranking.Skip(sentencesMax)];
         if (crossEncoder is null || question.Scoring != Scoring.Models || ranking.Count == 0)
         {
             return ranking;
@@ -43,6 +47,8 @@ internal sealed class Ranker(Embedder embedder, CrossEncoder? crossEncoder)
             [.. candidates.Select(c => c with { Score = c.Signals.Dot(question.Scoring.Ranking) }).OrderByDescending(c => c.Score)];
 
         float SimilarityOf(StoredPassage p) =>
-            p.HasVector ? p.Score : TensorPrimitives.Dot(vector.Span, pending[PassageEmbedder.TextOf(p.Passage)].Span);
+            !p.HasVector && pending.GetValueOrDefault(PassageEmbedder.TextOf(p.Passage)) is { IsEmpty: false } own
+                ? TensorPrimitives.Dot(vector.Span, own.Span)
+                : p.Score;
     }
 }

@@ -21,10 +21,15 @@ internal sealed class SentenceEmbedder(Embedder embedder)
     {
         var headings = sentences.Select(c => PassageEmbedder.HeadingOf(c.Passage.Passage)).ToList();
         var vectors = await EmbedAsync(sentences.Select(c => c.Text).Concat(headings.Where(h => h.Length > 0)), ct);
+        if (vectors.Values.Any(vector => vector.IsEmpty))
+        {
+            return sentences.Select(c => (float)c.Signals.PassageSimilarity);
+        }
         return sentences.Zip(headings, (c, heading) => TensorPrimitives.Dot(
             question.Span, heading.Length == 0 ? vectors[c.Text].Span : Shift(vectors[c.Text].Span, vectors[heading].Span)));
     }
 
+    /// <summary>If an endpoint is busy or fails, vectors are left empty: they only refine the ranking.</summary>
     public async Task<Dictionary<string, ReadOnlyMemory<float>>> EmbedAsync(IEnumerable<string> texts, CancellationToken ct)
     {
         var vectors = texts.Distinct().ToDictionary(text => text, text => _cache.GetValueOrDefault(text));
@@ -33,7 +38,9 @@ internal sealed class SentenceEmbedder(Embedder embedder)
         {
             _cache.Clear();
         }
-        foreach (var (text, vector) in missing.Zip(await embedder.EmbedAsync(missing, ct)))
+        IReadOnlyList<ReadOnlyMemory<float>> embedded = [];
+        await UserErrors.TryAsync(_ => { }, async () => embedded = await (embedder.WithoutRetries ?? embedder).EmbedAsync(missing, ct));
+        foreach (var (text, vector) in missing.Zip(embedded))
         {
             _cache[text] = vectors[text] = vector;
         }

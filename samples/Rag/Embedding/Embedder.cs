@@ -1,9 +1,8 @@
-using System.Security.Cryptography;
-using System.Text;
 using Microsoft.Extensions.AI;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Endpoints;
 using MiniMilvus.Rag.Language;
+using static MiniMilvus.Rag.Store.PassageStore;
 
 namespace MiniMilvus.Rag.Embedding;
 
@@ -15,6 +14,14 @@ internal sealed record Embedder(
     IEmbeddingGenerator<string, Embedding<float>> Generator, int Dimension, string ModelHash, string Description, bool IsBuiltIn)
     : IDisposable
 {
+    public static string BuiltInHash => HashOf($"{MiniLmEmbeddingGenerator.ModelName}\n{GermanGlossary.Source}");
+
+    /// <summary>Like <see cref="ModelHash"/>, but independent of the endpoint's address.</summary>
+    public string Identity { get; init; } = ModelHash;
+
+    /// <summary>The same endpoint, for calls that should fail rather than wait. Null for the built-in model.</summary>
+    public Embedder? WithoutRetries { get; init; }
+
     /// <summary>Null for the built-in model, which cannot change.</summary>
     public ModelProbe? Probe { get; init; }
 
@@ -22,26 +29,25 @@ internal sealed record Embedder(
     public (string Query, string Passage) Prefixes { get; init; } = ("", "");
 
     /// <summary>The sentence model that comes with the program.</summary>
-    public static Embedder BuiltIn(int cores)
-    {
-        var model = new MiniLmEmbeddingGenerator(cores, isQuantized: true);
-        return new Embedder(
-            model, MiniLmEmbeddingGenerator.Dimension, HashOf($"{MiniLmEmbeddingGenerator.ModelName}\n{GermanGlossary.Source}"),
-            $"{MiniLmEmbeddingGenerator.ModelName}, {MiniLmEmbeddingGenerator.Dimension} dimensions, on this machine", IsBuiltIn: true);
-    }
+    public static Embedder BuiltIn(int cores) => new(
+        new MiniLmEmbeddingGenerator(cores, isQuantized: true), MiniLmEmbeddingGenerator.Dimension, BuiltInHash,
+        $"{MiniLmEmbeddingGenerator.ModelName}, {MiniLmEmbeddingGenerator.Dimension} dimensions, on this machine", IsBuiltIn: true);
 
     /// <summary>Embeds the probe, which also checks that the endpoint works and tells the dimension.</summary>
     public static async Task<Embedder> RemoteAsync(
         ModelEndpoints endpoints, Uri address, string model, int batchSize, CancellationToken ct, string queryPrefix = "",
         string passagePrefix = "")
     {
-        var generator = endpoints.CreateEmbeddingGenerator(address, model, batchSize);
+        var generator = endpoints.CreateEmbeddingGenerator(address, model, batchSize, retries: true);
         var probe = (await generator.GenerateAsync([ModelProbe.Text], cancellationToken: ct))[0].Vector;
-        var hash = HashOf($"{address}|{model}|{probe.Length}{(passagePrefix.Length == 0 ? "" : $"|{passagePrefix}")}");
-        return new Embedder(generator, probe.Length, hash, $"{model} at {address}, {probe.Length} dimensions", IsBuiltIn: false)
+        var name = $"{model}|{probe.Length}{(passagePrefix.Length == 0 ? "" : $"|{passagePrefix}")}";
+        var description = $"{model} at {address}, {probe.Length} dimensions";
+        var embedder = new Embedder(generator, probe.Length, HashOf($"{address}|{name}"), description, IsBuiltIn: false)
         {
-            Probe = new ModelProbe(probe), Prefixes = (queryPrefix, passagePrefix),
+            Identity = HashOf(name), Probe = new ModelProbe(probe), Prefixes = (queryPrefix, passagePrefix),
         };
+        var once = endpoints.CreateEmbeddingGenerator(address, model, batchSize, retries: false);
+        return embedder with { WithoutRetries = embedder with { Generator = once } };
     }
 
     /// <summary>Embeds a query.</summary>
@@ -63,6 +69,4 @@ internal sealed record Embedder(
             : throw MiniMilvusException.Unavailable(
                 $"The embedding model has changed ({Description}). Restore it, or restart this program to embed the passages again.");
     }
-
-    private static string HashOf(string name) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)));
 }

@@ -1,3 +1,4 @@
+using System.ClientModel;
 using System.ClientModel.Primitives;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -10,22 +11,15 @@ namespace MiniMilvus.Rag.Endpoints;
 /// </summary>
 internal sealed class EmbeddingOrderPolicy : PipelinePolicy
 {
-    public override void Process(PipelineMessage message, IReadOnlyList<PipelinePolicy> pipeline, int currentIndex)
-    {
-        ProcessNext(message, pipeline, currentIndex);
-        Sort(message.Response!);
-    }
+    public override void Process(PipelineMessage message, IReadOnlyList<PipelinePolicy> pipeline, int currentIndex) =>
+        throw new NotSupportedException("Embeddings are requested asynchronously.");
 
     public override async ValueTask ProcessAsync(PipelineMessage message, IReadOnlyList<PipelinePolicy> pipeline, int currentIndex)
     {
         await ProcessNextAsync(message, pipeline, currentIndex);
-        Sort(message.Response!);
-    }
-
-    private static void Sort(PipelineResponse response)
-    {
-        if (!response.IsError && JsonNode.Parse(response.Content.ToMemory().Span) is JsonObject reply && reply["data"] is JsonArray data)
+        if (message.Response is { IsError: false } response && JsonNode.Parse(response.Content.ToMemory().Span) is JsonObject reply)
         {
+            var data = reply["data"] as JsonArray ?? throw new ClientResultException(response); // an error with status 200
             var sorted = data.OrderBy(item => (int?)item?["index"]).ToArray();
             data.Clear();
             reply["data"] = new JsonArray(sorted);

@@ -2,7 +2,6 @@ using System.ClientModel;
 using System.ClientModel.Primitives;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.AI;
-using OllamaSharp;
 using OpenAI;
 
 namespace MiniMilvus.Rag.Endpoints;
@@ -21,26 +20,33 @@ internal sealed partial class ModelEndpoints(Func<string, string?> environment, 
     private readonly List<HttpClient> _clients = [];
     private readonly HashSet<string> _warned = [];
 
-    /// <summary>Uses Ollama's native API if the address has Ollama's port and no path, and the OpenAI API otherwise.</summary>
+    /// <summary>Ollama needs no key, so its bare address does not get the one that was set for an embeddings endpoint.</summary>
     /// <param name="timeout">The longest wait for the start of a reply.</param>
-    public IChatClient CreateChatClient(Uri address, string model, TimeSpan timeout) => address is { AbsolutePath: "/", Port: OllamaPort }
-        ? new OllamaApiClient(CreateHttpClient(address, timeout), model)
-        : Connect(address, new OpenAIClientOptions { NetworkTimeout = timeout }).GetChatClient(model).AsIChatClient();
-
-    public IEmbeddingGenerator<string, Embedding<float>> CreateEmbeddingGenerator(Uri address, string model, int batchSize)
+    public IChatClient CreateChatClient(Uri address, string model, TimeSpan timeout)
     {
-        var options = new OpenAIClientOptions { NetworkTimeout = RequestTimeout };
-        options.AddPolicy(new EmbeddingOrderPolicy(), PipelinePosition.PerCall);
-        var client = Connect(address, options).GetEmbeddingClient(model);
-        return new RemoteEmbeddingGenerator(client.AsIEmbeddingGenerator(), address, batchSize);
+        var options = new OpenAIClientOptions { NetworkTimeout = timeout, RetryPolicy = new BoundedRetryPolicy(address, warn, time) };
+        return Connect(address, options, sendsKey: ApiOf(address) == address).GetChatClient(model).AsIChatClient();
     }
+
+    public IEmbeddingGenerator<string, Embedding<float>> CreateEmbeddingGenerator(Uri address, string model, int batchSize, bool retries)
+    {
+        var policy = retries ? new BoundedRetryPolicy(address, warn, time, outlastsQuota: true) : new ClientRetryPolicy(maxRetries: 0);
+        var options = new OpenAIClientOptions { NetworkTimeout = RequestTimeout, RetryPolicy = policy };
+        options.AddPolicy(new EmbeddingOrderPolicy(), PipelinePosition.PerCall);
+        var client = Connect(address, options, sendsKey: true).GetEmbeddingClient(model);
+        return new RemoteEmbeddingGenerator(client.AsIEmbeddingGenerator(), address, batchSize, retries);
+    }
+
+    /// <summary>Ollama serves the OpenAI API under /v1.</summary>
+    public static Uri ApiOf(Uri address) =>
+        address is { AbsolutePath: "/", Port: OllamaPort } ? new UriBuilder(address) { Path = "/v1" }.Uri : address;
 
     /// <summary>One line that says why a request failed, in the endpoint's own words if it replied.</summary>
     public static string Describe(Exception error, TimeSpan timeout) => error switch
     {
         AggregateException { InnerExceptions: [.., var last] } => Describe(last, timeout),
         OperationCanceledException => $"no reply within {timeout.TotalSeconds:F0} s",
-        ClientResultException { Status: > 0 } rejected => $"HTTP {rejected.Status}: {OneLine(BodyOf(rejected))}",
+        ClientResultException { Status: > 0 } rejected => $"HTTP {rejected.Status}: {OneLine(MessageIn(BodyOf(rejected)))}",
         _ => OneLine(error.Message),
     };
 
@@ -52,31 +58,30 @@ internal sealed partial class ModelEndpoints(Func<string, string?> environment, 
 
     public void Dispose() => _clients.ForEach(client => client.Dispose());
 
-    private OpenAIClient Connect(Uri address, OpenAIClientOptions options)
+    private OpenAIClient Connect(Uri address, OpenAIClientOptions options, bool sendsKey)
     {
-        var key = ApiKey.For(address, environment);
+        var key = sendsKey ? ApiKey.For(address, environment) : new ApiKey(null, null);
         if (key.Warning is { } warning && _warned.Add(warning))
         {
             warn(warning);
         }
-        var http = CreateHttpClient(address, Timeout.InfiniteTimeSpan);
-        options.Endpoint = address;
-        options.RetryPolicy = new BoundedRetryPolicy(address, warn, time);
-        options.Transport = new Transport(http, hasKey: key.Value is not null);
-        return new OpenAIClient(new ApiKeyCredential(key.Value ?? "none"), options);
-    }
-
-    private HttpClient CreateHttpClient(Uri address, TimeSpan timeout)
-    {
         // HTTP_PROXY would otherwise carry a request for the loopback address, with its key, over the network. Without draining, a
         // stream that is left early is closed at once.
         var handler = new SocketsHttpHandler { UseProxy = !address.IsLoopback, MaxResponseDrainSize = 0 };
-        _clients.Add(new HttpClient(handler) { BaseAddress = address, Timeout = timeout });
-        return _clients[^1];
+        _clients.Add(new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan });
+        options.Endpoint = ApiOf(address);
+        options.Transport = new Transport(_clients[^1], hasKey: key.Value is not null);
+        return new OpenAIClient(new ApiKeyCredential(key.Value ?? "none"), options);
     }
 
     [GeneratedRegex("too (large|long)|context (length|size)|(less|more|longer) than .{0,20}tokens|token limit", RegexOptions.IgnoreCase)]
     private static partial Regex TooLong();
+
+    [GeneratedRegex("""(?<="message"\s*:\s*")([^"\\]|\\["\\/bfnrt]|\\u[0-9a-fA-F]{4})+""")]
+    private static partial Regex JsonMessage();
+
+    /// <summary>Servers nest the message at different depths.</summary>
+    private static string MessageIn(string body) => JsonMessage().Match(body) is { Success: true } m ? Regex.Unescape(m.Value) : body;
 
     private static string OneLine(string text) =>
         string.Join(' ', text[..Math.Min(text.Length, ErrorCharsMax)].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));

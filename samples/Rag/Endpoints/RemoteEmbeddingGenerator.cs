@@ -6,11 +6,15 @@ using MiniMilvus.Core.Errors;
 namespace MiniMilvus.Rag.Endpoints;
 
 /// <summary>Sends texts to an endpoint in batches, and normalizes the vectors, because the store compares them by inner product.</summary>
-internal sealed class RemoteEmbeddingGenerator(IEmbeddingGenerator<string, Embedding<float>> inner, Uri address, int batchSize)
+internal sealed class RemoteEmbeddingGenerator(
+    IEmbeddingGenerator<string, Embedding<float>> inner, Uri address, int batchSize, bool retries)
     : DelegatingEmbeddingGenerator<string, Embedding<float>>(inner)
 {
     /// <summary>No model's limit is this low, so the error has another cause.</summary>
     private const int SplitCharsMin = 32;
+
+    /// <summary>Smaller batches would waste a quota that counts requests.</summary>
+    private const int ThrottledBatchMin = 8;
 
     public override async Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(
         IEnumerable<string> values, EmbeddingGenerationOptions? options = null, CancellationToken cancellationToken = default)
@@ -33,13 +37,18 @@ internal sealed class RemoteEmbeddingGenerator(IEmbeddingGenerator<string, Embed
         {
             embeddings = await base.GenerateAsync(batch, options, ct);
         }
+        catch (ClientResultException e) when (retries && batch.Length > 1 && BoundedRetryPolicy.IsThrottled(e.GetRawResponse()))
+        {
+            // Waiting did not help, so the batch alone may exceed the quota.
+            batchSize = batch.Length / 2 < ThrottledBatchMin ? batchSize : batch.Length / 2;
+            return await BisectAsync(batch.Length / 2);
+        }
         catch (ClientResultException e) when (batch is [_, _, ..] or [{ Length: >= SplitCharsMin }]
             && ModelEndpoints.SaysTooLong(e.GetRawResponse()))
         {
             if (batch is not [var text])
             {
-                var half = batch.Length / 2;
-                return [.. await GenerateBatchAsync(batch[..half], options, ct), .. await GenerateBatchAsync(batch[half..], options, ct)];
+                return await BisectAsync(batch.Length / 2);
             }
             var middle = (text.Length / 2) + (char.IsLowSurrogate(text[text.Length / 2]) ? 1 : 0);
             var sum = (await GenerateBatchAsync([text[..middle]], options, ct))[0];
@@ -59,6 +68,12 @@ internal sealed class RemoteEmbeddingGenerator(IEmbeddingGenerator<string, Embed
         return embeddings.Count == batch.Length
             ? [.. embeddings.Select(e => Normalize(e.Vector.Span))]
             : throw new InvalidDataException($"{address} returned {embeddings.Count} embeddings for {batch.Length} texts.");
+
+        async Task<List<float[]>> BisectAsync(int half) =>
+        [
+            .. await GenerateBatchAsync(batch[..half], options, ct),
+            .. (await GenerateAsync(batch[half..], options, ct)).Select(e => e.Vector.ToArray()),
+        ];
     }
 
     private static float[] Normalize(ReadOnlySpan<float> vector)

@@ -13,7 +13,7 @@ namespace MiniMilvus.Rag.Library;
 internal sealed class VectorFront(
     PassageStore store, PassageEmbedder embedder, SourceList sources, Func<bool> isDiskFull, Action<string, PendingFile> completed)
 {
-    private const int PassagesAtOnce = 64;
+    private const int PassagesAtOnce = 63; // With the probe, they fill one request to an endpoint.
 
     /// <summary>With more unread files than this, the keyword front gets all cores.</summary>
     private const int UnreadFilesMax = 16;
