@@ -121,7 +121,7 @@ internal sealed record RagOptions
             Description = "Alias under which the passages are kept.",
             DefaultValueFactory = _ => DefaultCollection,
         };
-        var refit = new Option<bool>("--refit") { Description = "Embed everything again." };
+        var refit = new Option<bool>("--refit") { Description = "Embed everything again, and discard the vectors kept for other models." };
         var passages = new Option<int>("--passages")
         {
             Description = "The sentences of this many hits of the hybrid search, and of two fifths more, are reranked.",
@@ -135,7 +135,7 @@ internal sealed record RagOptions
         };
         var embeddingsUrl = new Option<Uri?>("--embeddings-url")
         {
-            Description = "Base address of an OpenAI-compatible endpoint for embeddings.",
+            Description = "Base address of an OpenAI-compatible endpoint (…/v1) or of Ollama, for embeddings.",
             CustomParser = ParseAddress,
         };
         var embeddingsModel = new Option<string>("--embeddings-model")

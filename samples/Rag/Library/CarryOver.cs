@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using MiniMilvus.Client;
 using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Reading;
@@ -8,47 +7,54 @@ using MiniMilvus.Rag.Store;
 namespace MiniMilvus.Rag.Library;
 
 /// <summary>
-/// Migrates a collection to another model or layout. It works from the stored rows, so the files need not exist, and it resumes after a
-/// crash. A collection with layout 1 keeps only its typed sentences; its documents are read again from their folders.
+/// Migrates a collection to another model or layout. It works from the stored rows, so the files need not exist, and leaves new vectors to
+/// <see cref="VectorFront"/>. A collection with layout 1 keeps only its typed sentences; its documents are read again from their folders.
 /// </summary>
 internal static class CarryOver
 {
     private const int RowsAtOnce = 256;
 
-    /// <param name="refit">Embeds everything again, even if the model is the same.</param>
-    public static async Task CopyAsync(
-        MilvusCollection old, PassageStore to, Embedder embedder, bool refit, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    /// <summary>Returns the collection for this model, after moving the alias to it.</summary>
+    /// <param name="refit">Discards all vectors, even if the model is the same.</param>
+    public static async Task<PassageStore> OpenAsync(
+        CollectionVersions versions, KeptVectors kept, Embedder embedder, bool refit, IProgress<IndexingProgress>? progress,
+        CancellationToken ct)
     {
-        await CollectionVersions.LoadAsync(old, ct);
-        var schema = (await old.DescribeAsync(ct)).Schema;
-        var from = new PassageStore(old) { MissingFields = [.. PassageSchema.StoredFields.Except(schema.Fields.Select(f => f.Name))] };
-        var (model, notes) = (new PassageEmbedder(embedder), await from.NotesAsync(ct));
-        if (!PassageSchema.CanCopy(schema.Description))
+        var old = await versions.CurrentAsync(ct) is { } current ? await versions.ModelOfAsync(current, ct) : null;
+        foreach (var unfinished in (await versions.AllAsync(ct)).Where(v => v.Collection.Name != old?.Collection.Name))
         {
-            foreach (var note in await model.EmbedAsync([.. notes.Select(Note)], ct))
+            await kept.SaveAsync(unfinished, ct);
+            await unfinished.Collection.DropAsync(ct);
+        }
+        var target = await versions.OpenAsync(embedder, refit, ct);
+        if (old is not null && old.Collection.Name != target.Name)
+        {
+            var keepsVectors = !refit && old.Is(embedder);
+            if (!keepsVectors)
             {
-                await to.WriteNoteAsync(note, ct);
+                await (refit ? kept.ClearAsync(ct) : kept.SaveAsync(old, ct));
             }
-            return;
+            var from = await CollectionVersions.ReadAsync(old, ct);
+            var (notes, canCopy) = (await from.NotesAsync(ct), PassageSchema.CanCopy(old.Schema.Description));
+            if (canCopy)
+            {
+                await CopyAsync(from, target, embedder.Dimension, keepsVectors, progress, ct);
+            }
+            if (canCopy && keepsVectors)
+            {
+                await from.CopyAsync(notes.Select(PassageStore.IdOfNote), target, ct);
+            }
+            else
+            {
+                foreach (var note in await new PassageEmbedder(embedder, kept).EmbedAsync([.. notes.Select(Note)], ct))
+                {
+                    await target.WriteNoteAsync(note, ct);
+                }
+            }
         }
-        var keepsVectors = !refit && PassageSchema.HasModel(schema.Description, embedder.ModelHash);
-        var (sources, files) = await RemainingAsync(from, to, ct);
-        var rows = files.SelectMany(f => PassageStore.IdsOf(f.Source, f.File).Select(id => (Id: id, f.File.Path)))
-            .Concat(notes.Select(note => (Id: PassageStore.IdOfNote(note), Path: ""))).ToList();
-        var (done, start) = (0, Stopwatch.GetTimestamp());
-        foreach (var part in rows.Chunk(RowsAtOnce))
-        {
-            await from.CopyAsync(part.Select(p => p.Id), to, ct, keepsVectors ? null : EmbedAsync);
-            var front = keepsVectors ? IndexingFront.Keywords : IndexingFront.Vectors;
-            progress?.Report(IndexingProgress.Since(start, front, part[^1].Path, done += part.Length, rows.Count));
-        }
-        foreach (var source in sources)
-        {
-            await to.WriteSourceAsync(source.Id, source.Encode(), embedder.Dimension, ct);
-        }
-
-        async Task<List<PassageRow>> EmbedAsync(List<PassageRow> part) =>
-            [.. part.Zip(await model.EmbedAsync(part.ConvertAll(r => r.Content.Passage), ct), (row, p) => row with { Content = p })];
+        await versions.SwitchToAsync(target.Name, ct);
+        await kept.PruneAsync(target, ct);
+        return target;
     }
 
     /// <summary>A typed sentence as a passage.</summary>
@@ -59,18 +65,25 @@ internal static class CarryOver
         return new Passage(0, "", 0, sentence, [.. units], []);
     }
 
-    /// <summary>All sources, and the files that no earlier attempt has copied.</summary>
-    private static async Task<(List<SourceDescription> Sources, List<(string Source, StoredFile File)> Files)> RemainingAsync(
-        PassageStore from, PassageStore to, CancellationToken ct)
+    private static async Task CopyAsync(
+        PassageStore from, PassageStore to, int dimension, bool keepsVectors, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         await from.RecoverAsync(ct);
-        var sources = (await from.SourcesAsync(ct)).Select(SourceDescription.Decode).ToList();
-        var files = new List<(string Source, StoredFile File)>();
-        foreach (var source in sources)
+        var rows = new List<(string Id, string Path)>();
+        foreach (var source in (await from.SourcesAsync(ct)).Select(SourceDescription.Decode))
         {
-            var there = (await to.FilesAsync(source.Id, ct)).ToHashSet();
-            files.AddRange((await from.FilesAsync(source.Id, ct)).Where(f => !there.Contains(f)).Select(f => (source.Id, f)));
+            await to.WriteSourceAsync(source.Id, source.Encode(), dimension, ct);
+            var files = await from.FilesAsync(source.Id, ct);
+            rows.AddRange(files.SelectMany(f => PassageStore.IdsOf(source.Id, f), (f, id) => (id, f.Path)));
         }
-        return (sources, files);
+        var (done, start, placeholder) = (0, Stopwatch.GetTimestamp(), new float[dimension]);
+        foreach (var part in rows.Chunk(RowsAtOnce))
+        {
+            await from.CopyAsync(part.Select(p => p.Id), to, ct, keepsVectors ? null : WithoutVector);
+            progress?.Report(IndexingProgress.Since(start, IndexingFront.Keywords, part[^1].Path, done += part.Length, rows.Count));
+        }
+
+        PassageRow WithoutVector(PassageRow row) =>
+            row with { Content = row.Content with { Vector = placeholder, HasVector = row.Content.Passage.CleanText.Length == 0 } };
     }
 }

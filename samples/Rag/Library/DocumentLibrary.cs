@@ -52,14 +52,15 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private volatile Conversation? _lastDrop;
 
     private DocumentLibrary(
-        LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, bool hasWords)
+        LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, bool hasWords,
+        KeptVectors kept)
     {
         (_options, _client) = (options, client);
         _collection = client.GetCollection(options.Alias);
         _store = new PassageStore(_collection, hasWords) { IsServed = IsServed };
         _byMeaning = new PassageStore(_collection);
         _outside = new PassageStore(outside.GetCollection(options.Alias));
-        _embedder = new PassageEmbedder(embedder);
+        _embedder = new PassageEmbedder(embedder, kept);
         _answerer = answerer;
         _sources = new SourceList(_store, embedder.Dimension);
         _indexer = new Indexer(_store, _embedder, _sources, Scan, options.IsDiskFull);
@@ -95,16 +96,9 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     {
         // The model occupies a pool thread per core. Without spare threads, edits and searches would wait for the pool to grow.
         ThreadPool.SetMinThreads(4 * Environment.ProcessorCount + 4, 1);
-        var versions = new CollectionVersions(client, options.Alias);
-        var current = await versions.CurrentAsync(ct);
-        var refit = options.Refit || (current is not null && await versions.HasOtherProbeAsync(current, embedder, ct));
-        var target = await versions.OpenAsync(embedder, refit, ct);
-        if (current is not null && current != target.Name)
-        {
-            await CarryOver.CopyAsync(client.GetCollection(current), target, embedder, refit, progress, ct);
-        }
-        await versions.SwitchToAsync(target.Name, ct);
-        var library = new DocumentLibrary(options, client, outside, embedder, answerer, target.HasWords);
+        var kept = new KeptVectors(client, options.Alias, embedder);
+        var target = await CarryOver.OpenAsync(new(client, options.Alias), kept, embedder, options.Refit, progress, ct);
+        var library = new DocumentLibrary(options, client, outside, embedder, answerer, target.HasWords, kept);
         await library._sources.LoadAsync(ct);
         return library;
     }
@@ -339,11 +333,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public Task<long> CountPassagesAsync(CancellationToken ct) => _store.CountPassagesAsync(ct);
 
     /// <summary>Drops the library's collections and its alias.</summary>
-    public async Task DropAsync(CancellationToken ct)
-    {
-        var versions = new CollectionVersions(_client, _collection.Name);
-        await versions.DropAllAsync(ct);
-    }
+    public Task DropAsync(CancellationToken ct) => new CollectionVersions(_client, _collection.Name).DropAllAsync(ct);
 
     public void Dispose() => _sync.Dispose();
 

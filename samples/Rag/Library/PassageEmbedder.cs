@@ -5,7 +5,7 @@ using MiniMilvus.Rag.Store;
 namespace MiniMilvus.Rag.Library;
 
 /// <summary>Gives each passage one vector, from the model or from a previous version of its file.</summary>
-internal sealed class PassageEmbedder(Embedder embedder)
+internal sealed class PassageEmbedder(Embedder embedder, KeptVectors? kept = null)
 {
     private readonly float[] _placeholder = new float[embedder.Dimension];
 
@@ -13,8 +13,13 @@ internal sealed class PassageEmbedder(Embedder embedder)
 
     public static string HeadingOf(Passage passage) => passage.Heading.Replace(Passage.HeadingSeparator, ". ", StringComparison.Ordinal);
 
-    public async Task<IReadOnlyList<EmbeddedPassage>> EmbedAsync(IReadOnlyList<Passage> passages, CancellationToken ct) =>
-        [.. passages.Zip(await embedder.EmbedAsync(passages.Select(TextOf), ct), (p, vector) => new EmbeddedPassage(p, vector))];
+    public async Task<IReadOnlyList<EmbeddedPassage>> EmbedAsync(IReadOnlyList<Passage> passages, CancellationToken ct)
+    {
+        var texts = passages.Select(TextOf).ToList();
+        var known = kept is null ? [] : await kept.FindAsync(texts, ct);
+        var fresh = new Queue<ReadOnlyMemory<float>>(await embedder.EmbedAsync(texts.Where(text => !known.ContainsKey(text)), ct));
+        return [.. passages.Zip(texts, (p, text) => new EmbeddedPassage(p, known.TryGetValue(text, out var old) ? old : fresh.Dequeue()))];
+    }
 
     /// <summary>
     /// Prepares a file's rows without calling the model. Unchanged text keeps its vector, even if the file name or a heading above it has

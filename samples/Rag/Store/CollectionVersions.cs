@@ -6,13 +6,12 @@ namespace MiniMilvus.Rag.Store;
 /// <summary>
 /// One collection for each embedding model, and an alias on the one in use. A new model, or a database that has learned full-text search,
 /// fills a collection of its own while the old one still answers; then the alias moves in one step and the old collection is dropped. A
-/// crash on the way leaves the alias on a complete collection, and the next start goes on.
+/// crash on the way leaves the alias on a complete collection, and the next start begins again.
 /// </summary>
 internal sealed class CollectionVersions(MilvusClient client, string alias)
 {
     private const int AliasNotFound = 1600;
     private const int CollectionNotFound = 100;
-    private const string ProbeProperty = "rag.embedding_probe";
     private static readonly TimeSpan LoadTime = TimeSpan.FromMinutes(2);
 
     /// <summary>The collection behind the alias, or null at the very first start.</summary>
@@ -36,43 +35,32 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
     public async Task<PassageStore> OpenAsync(Embedder embedder, bool refit, CancellationToken ct)
     {
         var current = await CurrentAsync(ct);
-        var schema = current is null ? null : await SchemaAsync(current, ct);
-        var isCurrent = schema is not null && PassageSchema.IsFor(schema.Description, embedder.ModelHash);
-        if (isCurrent && !refit && PassageSchema.HasWords(schema!))
+        var stored = current is null || refit ? null : await ModelOfAsync(current, ct);
+        var name = stored is not null && stored.Is(embedder) && PassageSchema.HasLayout(stored.Schema.Description) ? current : null;
+        if (name is null || !PassageSchema.HasWords(stored!.Schema))
         {
-            return await OpenAsync(current!, embedder, hasWords: true, ct);
+            name = await CreateWithWordsAsync(embedder, current, ct) ?? name ?? await CreateAsync(embedder, hasWords: false, current, ct);
         }
-        var after = isCurrent && refit ? current! : "";
-        var withWords = PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords: true, after);
-        await DropUnfinishedAsync(withWords);
-        if (await MakeWithWordsAsync(withWords, embedder, ct))
-        {
-            return await OpenAsync(withWords, embedder, hasWords: true, ct);
-        }
-        var name = isCurrent && !refit ? current! : PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords: false, after);
-        await DropUnfinishedAsync(name);
-        if (!await client.HasCollectionAsync(name, ct))
-        {
-            await CreateAsync(name, embedder, hasWords: false, ct);
-        }
-        return await OpenAsync(name, embedder, hasWords: false, ct);
-
-        // An interrupted migration may have begun to fill the collection with yet another model.
-        async Task DropUnfinishedAsync(string target)
-        {
-            if (target != current && await client.HasCollectionAsync(target, ct) && await HasOtherProbeAsync(target, embedder, ct))
-            {
-                await client.DropCollectionAsync(target, ct);
-            }
-        }
+        var target = await ModelOfAsync(name, ct);
+        await target.AdoptAsync(embedder, ct);
+        await IndexAndLoadAsync(target, ct);
+        var store = new PassageStore(target.Collection, PassageSchema.HasWords(target.Schema));
+        await store.RecoverAsync(ct);
+        return store;
     }
 
-    /// <summary>Whether a collection's vectors are from another model, whatever its name. False if that is unknown.</summary>
-    public async Task<bool> HasOtherProbeAsync(string collection, Embedder embedder, CancellationToken ct) =>
-        embedder.Probe is { } probe && await ProbeOfAsync(client.GetCollection(collection), ct) is { } stored && !probe.Matches(stored);
+    /// <summary>Opens a collection of any layout for reading.</summary>
+    public static async Task<PassageStore> ReadAsync(StoredModel old, CancellationToken ct)
+    {
+        await IndexAndLoadAsync(old, ct);
+        return new(old.Collection) { MissingFields = [.. PassageSchema.StoredFields.Except(old.Schema.Fields.Select(f => f.Name))] };
+    }
 
-    public async Task<CollectionSchema> SchemaAsync(string collection, CancellationToken ct) =>
-        (await client.GetCollection(collection).DescribeAsync(ct)).Schema;
+    public async Task<StoredModel[]> AllAsync(CancellationToken ct) => await Task.WhenAll(
+        (await client.ListCollectionsAsync(ct)).Where(c => PassageSchema.IsVersionOf(alias, c.Name)).Select(c => ModelOfAsync(c.Name, ct)));
+
+    public Task<StoredModel> ModelOfAsync(string collection, CancellationToken ct) =>
+        StoredModel.OfAsync(client.GetCollection(collection), ct);
 
     /// <summary>Loads a collection and waits; a server that was restarted may not have it in memory.</summary>
     public static async Task LoadAsync(MilvusCollection collection, CancellationToken ct)
@@ -93,13 +81,7 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
         {
             await client.AlterAliasAsync(collection, alias, ct);
         }
-        foreach (var info in await client.ListCollectionsAsync(ct))
-        {
-            if (info.Name != collection && PassageSchema.IsVersionOf(alias, info.Name))
-            {
-                await client.DropCollectionAsync(info.Name, ct);
-            }
-        }
+        await Task.WhenAll((await AllAsync(ct)).Where(v => v.Collection.Name != collection).Select(v => v.Collection.DropAsync(ct)));
     }
 
     public async Task DropAllAsync(CancellationToken ct)
@@ -111,56 +93,51 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
         }
     }
 
-    /// <summary>False where the database has no full-text search: it refuses functions, or leaves them out.</summary>
-    private async Task<bool> MakeWithWordsAsync(string name, Embedder embedder, CancellationToken ct)
+    /// <summary>Null if the database has no full-text search: it rejects functions, or omits them.</summary>
+    private async Task<string?> CreateWithWordsAsync(Embedder embedder, string? after, CancellationToken ct)
     {
-        if (!await client.HasCollectionAsync(name, ct))
+        string name;
+        try
         {
-            try
-            {
-                await CreateAsync(name, embedder, hasWords: true, ct);
-            }
-            catch (MilvusException e) when (!e.IsRetriable)
-            {
-                return false;
-            }
+            name = await CreateAsync(embedder, hasWords: true, after, ct);
         }
-        if (PassageSchema.HasWords(await SchemaAsync(name, ct)))
+        catch (MilvusException e) when (!e.IsRetriable)
         {
-            return true;
+            return null;
+        }
+        if (PassageSchema.HasWords((await ModelOfAsync(name, ct)).Schema))
+        {
+            return name;
         }
         await client.DropCollectionAsync(name, ct);
-        return false;
+        return null;
     }
 
-    private Task CreateAsync(string name, Embedder embedder, bool hasWords, CancellationToken ct) => client.CreateCollectionAsync(
-        name, PassageSchema.For(embedder.Dimension, embedder.ModelHash, hasWords), ConsistencyLevel.Strong, cancellationToken: ct);
-
-    private static async Task<ModelProbe?> ProbeOfAsync(MilvusCollection collection, CancellationToken ct) =>
-        (await collection.DescribeAsync(ct)).Properties.GetValueOrDefault(ProbeProperty) is { } text ? ModelProbe.Parse(text) : null;
-
-    private async Task<PassageStore> OpenAsync(string name, Embedder embedder, bool hasWords, CancellationToken ct)
+    private async Task<string> CreateAsync(Embedder embedder, bool hasWords, string? after, CancellationToken ct)
     {
-        var collection = client.GetCollection(name);
-        if (embedder.Probe is { } probe && await ProbeOfAsync(collection, ct) is null)
+        var name = PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords, after);
+        if (!await client.HasCollectionAsync(name, ct))
         {
-            await collection.AlterAsync(new Dictionary<string, string> { [ProbeProperty] = probe.Encode() }, ct);
+            var schema = PassageSchema.For(embedder.Dimension, embedder.ModelHash, hasWords);
+            await client.CreateCollectionAsync(name, schema, ConsistencyLevel.Strong, cancellationToken: ct);
         }
+        return name;
+    }
+
+    private static async Task IndexAndLoadAsync(StoredModel stored, CancellationToken ct)
+    {
         await EnsureIndexAsync(
-            collection, PassageSchema.Vector, IndexType.Hnsw, SimilarityMetricType.Ip,
+            stored.Collection, PassageSchema.Vector, IndexType.Hnsw, SimilarityMetricType.Ip,
             new Dictionary<string, string>(StringComparer.Ordinal) { ["M"] = "16", ["efConstruction"] = "200" }, ct);
-        if (hasWords)
+        if (stored.Schema.Functions.Count > 0)
         {
             await EnsureIndexAsync(
-                collection, PassageSchema.Words, IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25, parameters: null, ct);
+                stored.Collection, PassageSchema.Words, IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25, parameters: null, ct);
         }
-        await LoadAsync(collection, ct);
-        var store = new PassageStore(collection, hasWords);
-        await store.RecoverAsync(ct);
-        return store;
+        await LoadAsync(stored.Collection, ct);
     }
 
-    private static async Task EnsureIndexAsync(
+    public static async Task EnsureIndexAsync(
         MilvusCollection collection, string field, IndexType type, SimilarityMetricType metric, Dictionary<string, string>? parameters,
         CancellationToken ct)
     {

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using MiniMilvus.Client;
 
 namespace MiniMilvus.Rag.Store;
@@ -62,7 +60,7 @@ internal static class PassageSchema
     /// <param name="hasWords">Whether the collection supports full-text search.</param>
     public static CollectionSchema For(int dimension, string modelHash, bool hasWords)
     {
-        var schema = new CollectionSchema { Description = DescriptionOf(modelHash), Fields = Columns(dimension) };
+        var schema = new CollectionSchema { Description = $"{LayoutMark}{ModelMark}{modelHash}", Fields = Columns(dimension) };
         if (hasWords)
         {
             schema.Fields.Add(FieldSchema.CreateVarchar(Terms, TextBytesMax, enableAnalyzer: true, analyzerParams: Analyzer));
@@ -78,29 +76,22 @@ internal static class PassageSchema
     public static bool HasWords(CollectionSchema schema) => schema.Functions.Any(f => f.InputFieldNames.Contains(Terms));
 
     /// <summary>The name depends on the model and on full-text search, so that a change of either fills a new collection.</summary>
-    /// <param name="after">For <c>--refit</c>: the collection being replaced.</param>
-    public static string CollectionName(string alias, string modelHash, bool hasWords, string after = "")
-    {
-        var content = $"{LayoutMark}{(hasWords ? "terms; " : "")}{modelHash}{after}";
-        return $"{alias}_{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(content)))[..12]}";
-    }
+    /// <param name="after">The collection being replaced, if any.</param>
+    public static string CollectionName(string alias, string modelHash, bool hasWords, string? after) =>
+        $"{alias}_{PassageStore.HashOf($"{LayoutMark}{(hasWords ? "terms; " : "")}{modelHash}{after}")[..12]}";
 
     public static bool IsVersionOf(string alias, string collection) =>
         collection.Length == alias.Length + 13 && collection.StartsWith(alias + "_", StringComparison.Ordinal)
         && collection.Skip(alias.Length + 1).All(char.IsAsciiHexDigitLower);
 
-    /// <summary>Whether a collection has these columns, and vectors of that model.</summary>
-    public static bool IsFor(string description, string modelHash) => description == DescriptionOf(modelHash);
+    public static bool HasLayout(string description) => description.StartsWith(LayoutMark, StringComparison.Ordinal);
 
     public static bool HasModel(string description, string modelHash) =>
         description.EndsWith(ModelMark + modelHash, StringComparison.Ordinal);
 
     /// <summary>Whether a collection's rows can be copied. The previous layout only lacks columns that have defaults.</summary>
     public static bool CanCopy(string description) =>
-        description.StartsWith(LayoutMark, StringComparison.Ordinal)
-        || description.StartsWith(PreviousLayoutMark, StringComparison.Ordinal);
-
-    private static string DescriptionOf(string modelHash) => $"{LayoutMark}{ModelMark}{modelHash}";
+        HasLayout(description) || description.StartsWith(PreviousLayoutMark, StringComparison.Ordinal);
 
     private static List<FieldSchema> Columns(int dimension) =>
     [

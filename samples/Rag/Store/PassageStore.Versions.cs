@@ -48,7 +48,7 @@ internal sealed partial class PassageStore
             var dates = group.ToDictionary(f => f.Path, f => f.Modified);
             await CopyAsync(
                 current.Except(outdated).Where(h => h.Modified != dates[h.Path]).SelectMany(RowsOf), this, ct,
-                touched => Task.FromResult(touched.ConvertAll(r => r with { Modified = dates[r.Path] })));
+                row => row with { Modified = dates[row.Path] });
         }
 
         static bool IsHeadOf(PassageRow head, FileVersion file) => head.Path == file.Path && head.Hash == file.Hash;

@@ -231,13 +231,12 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     public static string HashOf(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
     /// <summary>Copies rows into a collection, which may be this one. A write is not canceled in flight.</summary>
-    public async Task CopyAsync(
-        IEnumerable<string> ids, PassageStore to, CancellationToken ct, Func<List<PassageRow>, Task<List<PassageRow>>>? change = null)
+    public async Task CopyAsync(IEnumerable<string> ids, PassageStore to, CancellationToken ct, Func<PassageRow, PassageRow>? change = null)
     {
         foreach (var part in ids.Chunk(WriteRowsMax))
         {
             var rows = PassageRow.Read(await QueryAsync(In(PassageSchema.Id, part), RowFields, ct));
-            await to.UpsertAsync(change is null ? rows : await change(rows), CancellationToken.None);
+            await to.UpsertAsync(change is null ? rows : [.. rows.Select(change)], CancellationToken.None);
         }
     }
 
@@ -267,9 +266,13 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
             : rows;
     }
 
+    public IAsyncEnumerable<StoredPassage> ScanPassagesAsync(CancellationToken ct) => ScanAsync(
+            In(PassageSchema.Kind, [PassageSchema.DocumentKind, PassageSchema.NoteKind]), PassageSchema.PassageFields, WriteRowsMax, ct)
+        .SelectMany(PassageRow.ReadPassages);
+
     public IAsyncEnumerable<IReadOnlyList<FieldData>> ScanAsync(string filter, string[] fields, int pageRows, CancellationToken ct) =>
         collection.QueryWithIteratorAsync(
-            filter, pageRows, new() { OutputFields = [.. fields], ConsistencyLevel = ConsistencyLevel.Strong }, ct);
+            filter, pageRows, new() { OutputFields = [.. fields.Except(MissingFields)], ConsistencyLevel = ConsistencyLevel.Strong }, ct);
 
     private async Task UpsertAsync(IReadOnlyList<PassageRow> rows, CancellationToken ct)
     {

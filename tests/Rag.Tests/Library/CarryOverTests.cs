@@ -45,6 +45,7 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
             Assert.Equal(before, server.Model.Embedded);
         }
         using var library = await server.OpenAsync(_alias, refit: true);
+        await library.EmbedSelectedAsync(null, default);
         Assert.Equal(before + 1, server.Model.Embedded);
         Assert.Equal("One sentence.", (await library.AskAsync("sentence", default)).Quotes[0].Text);
     }

@@ -32,7 +32,7 @@ internal sealed class WordsEmbedder(int dimension = 128) : IEmbeddingGenerator<s
 
     private static string PassageHash(string model) => Store.PassageStore.HashOf(model);
 
-    private float[] Vector(string text)
+    public float[] Vector(string text)
     {
         var vector = new float[dimension];
         foreach (var word in Words.In(text))
