@@ -158,7 +158,8 @@ public sealed class SourceTests
         // Core allocates pages and cannot reference Storage. The host looks up a connection's account.
         Repository.None(Matches(Trees, native, path => path is not ("src/Storage/Disk/NativeMethods.cs" or "course/Real/RealFiles.cs"
             or "src/Host/Security/PeerAccount.cs" or "src/Host/Security/WindowsPeerAccount.cs" or "course/Sentences/EmbeddingModel.cs"
-            or "samples/MinimalRag/Program.cs" or "samples/Rag/Embedding/ModelSession.cs" or "src/Core/Memory/NativePages.cs")),
+            or "samples/MinimalRag/Program.cs" or "samples/Rag/Embedding/ModelSession.cs" or "src/Core/Memory/NativePages.cs"
+            or "samples/WebRag/MiniLm.cs")),
             "P/Invoke outside src/Storage/Disk/NativeMethods.cs:");
         Assert.Matches(native, Repository.Read("src/Storage/Disk/NativeMethods.cs"));
     }
