@@ -66,169 +66,86 @@ internal sealed record RagOptions
 
     public static RootCommand Command(string defaultDataFolder, Func<RagOptions, CancellationToken, Task<int>> run)
     {
-        var ask = new Option<string?>("--ask") { Description = "Answer one question and exit." };
-        var mcp = new Option<bool>("--mcp") { Description = "Serve MCP (search, list, read and status) on standard input and output." };
-        var documents = new Option<string[]>("--documents")
-        {
-            Description = "A folder or file to search: PDF, Word, Excel, PowerPoint, EPUB, Markdown, text, HTML, CSV, TSV, email, "
-                + "source code. May be repeated; --mcp and --ask search only these. Default: the saved selection.",
-        };
-        var remove = new Option<string[]>("--remove")
-        {
-            Description = "Remove a folder's passages from the database; its files are not deleted. May be repeated.",
-        };
-        var eval = new Option<bool>("--eval")
-        {
-            Description = "Print the answer accuracy on the repository's evaluation collections. Run it in a checkout.",
-        };
-        var calibrate = new Option<bool>("--calibrate")
-        {
-            Description = "Fit and print the weights, on a checkout's calibration collections and half of the articles of --eval-folder.",
-        };
-        var evalFolder = new Option<string?>("--eval-folder")
-        {
-            Description = "Evaluate on this folder instead of a checkout's collections. It, or each of its subfolders, has docs/ and "
-                + "questions.tsv with the columns question, kind (answer, near or off), answer and article. "
-                + "A BEIR set (corpus.jsonl, queries.jsonl, qrels/test.tsv) is scored by nDCG@10.",
-        };
-        var data = new Option<string>("--data")
-        {
-            Description = "Folder for uploaded files and the local server's data.", DefaultValueFactory = _ => defaultDataFolder,
-        };
-        var address = new Option<string?>("--address")
-        {
-            Description = "HOST:PORT of a running server, or https://HOST:PORT; a login is taken from MILVUS_TOKEN. "
-                + "Default: 127.0.0.1:19530, where a server is started if none is listening.",
-        };
-        var serverPort = new Option<int>("--server-port")
-        {
-            Description = "Port of the local server, which is started if none is listening. With 0, or if another --data folder uses "
-                + "the port, a free one is chosen.",
-            DefaultValueFactory = _ => MilvusClient.DefaultPort,
-        };
-        var port = new Option<int>("--port")
-        {
-            Description = "Port of the web page on 127.0.0.1; if it is in use, a free port is chosen.",
-            DefaultValueFactory = _ => PageServer.DefaultPort,
-        };
-        var noPage = new Option<bool>("--no-page") { Description = "Chat in the terminal only, without the web page." };
-        var allowOthers = new Option<bool>("--allow-other-accounts")
-        {
-            Description = "Let every account on this computer use the page, MCP over HTTP and the local server.",
-        };
-        var collection = new Option<string>("--collection")
-        {
-            Description = "Alias under which the passages are kept.",
-            DefaultValueFactory = _ => DefaultCollection,
-        };
-        var refit = new Option<bool>("--refit") { Description = "Embed everything again, and discard the vectors kept for other models." };
-        var passages = new Option<int>("--passages")
-        {
-            Description = "The sentences of this many hits of the hybrid search, and of two fifths more, are reranked.",
-            DefaultValueFactory = _ => 50,
-        };
-        var threshold = new Option<double?>("--threshold")
-        {
-            Description = "Confidence (0 to 1, default 0.5) below which the best match is marked as unsure, or, if it is unrelated, "
-                + "replaced by \"I don't know\". 0 always answers.",
-            CustomParser = ParseThreshold,
-        };
-        var embeddingsUrl = new Option<Uri?>("--embeddings-url")
-        {
-            Description = "Base address of an OpenAI-compatible endpoint (…/v1) or of Ollama, for embeddings.",
-            CustomParser = ParseAddress,
-        };
-        var embeddingsModel = new Option<string>("--embeddings-model")
-        {
-            Description = "Its model.",
-            DefaultValueFactory = _ => "text-embedding-3-small",
-        };
-        var embeddingsBatch = new Option<int>("--embeddings-batch")
-        {
-            Description = "Texts per request to that endpoint; some servers accept only 10 or 32.",
-            DefaultValueFactory = _ => DefaultEmbeddingsBatch, CustomParser = ParseCount,
-        };
-        var queryPrefix = new Option<string>("--query-prefix")
-        {
-            Description = "Text that this model expects before a question, such as \"query: \".", DefaultValueFactory = _ => "",
-        };
-        var passagePrefix = new Option<string>("--passage-prefix")
-        {
-            Description = "The same before a passage. Changing it embeds everything again.", DefaultValueFactory = _ => "",
-        };
-        var chatUrl = new Option<Uri?>("--chat-url")
-        {
-            Description = "Base address of an OpenAI-compatible endpoint (…/v1) or of Ollama, whose model writes the answers. "
-                + "Keys come from RAG_API_KEY.",
-            CustomParser = ParseAddress,
-        };
-        var chatModel = new Option<string>("--chat-model") { Description = "Its model.", DefaultValueFactory = _ => "gpt-4o-mini" };
-        var chatLength = new Option<int>("--chat-length")
-        {
-            Description = "Characters after which a written answer is cut off.",
-            DefaultValueFactory = _ => WriterLimits.Default.Chars, CustomParser = ParseCount,
-        };
-        var chatTimeout = new Option<int>("--chat-timeout")
-        {
-            Description = "Seconds for which the language model may send nothing.",
-            DefaultValueFactory = _ => (int)WriterLimits.Default.Silence.TotalSeconds, CustomParser = ParseCount,
-        };
-        var chatContext = new Option<int>("--chat-context")
-        {
-            Description = "Tokens in the language model's context, at least 2048. The prompt takes up to three quarters.",
-            DefaultValueFactory = _ => WriterLimits.Default.ContextTokens, CustomParser = result => ParseCount(result, least: 2_048),
-        };
-        var plain = new Option<bool>("--plain") { Description = "Plain text without colors, as when output is piped." };
         var root = new RootCommand("Ask your documents questions: retrieval-augmented generation on MiniMilvus, offline.");
-        foreach (var option in new Option[]
-        {
-            ask, mcp, documents, remove, eval, evalFolder, calibrate, data, address, serverPort, port, noPage, collection, refit, passages,
-            threshold, embeddingsUrl, embeddingsModel, embeddingsBatch, queryPrefix, passagePrefix, chatUrl, chatModel, chatLength,
-            chatTimeout, chatContext, plain, allowOthers,
-        })
-        {
-            root.Options.Add(option);
-        }
+        var defaults = new RagOptions { DataFolder = defaultDataFolder };
+        var setters = new List<Func<RagOptions, ParseResult, RagOptions>>();
+        Add<string?>("--ask", default, (o, v) => o with { Ask = v }, "Answer one question and exit.");
+        Add<bool>("--mcp", default, (o, v) => o with { Mcp = v },
+            "Serve MCP (search, list, read and status) on standard input and output.");
+        Add<string[]>("--documents", default, (o, v) => o with { Documents = v ?? [] },
+            "A folder or file to search: PDF, Word, Excel, PowerPoint, EPUB, Markdown, text, HTML, CSV, TSV, email, source code. May "
+            + "be repeated; --mcp and --ask search only these. Default: the saved selection.");
+        Add<string[]>("--remove", default, (o, v) => o with { Remove = v ?? [] },
+            "Remove a folder's passages from the database; its files are not deleted. May be repeated.");
+        Add<bool>("--eval", default, (o, v) => o with { Evaluate = v },
+            "Print the answer accuracy on the repository's evaluation collections. Run it in a checkout.");
+        Add<string?>("--eval-folder", default, (o, v) => o with { EvaluationFolder = v is null ? null : UserPath.ExpandHome(v) },
+            "Evaluate on this folder instead of a checkout's collections. It, or each of its subfolders, has docs/ and questions.tsv "
+            + "with the columns question, kind (answer, near or off), answer and article. A BEIR set (corpus.jsonl, queries.jsonl, "
+            + "qrels/test.tsv) is scored by nDCG@10.");
+        Add<bool>("--calibrate", default, (o, v) => o with { Calibrate = v },
+            "Fit and print the weights, on a checkout's calibration collections and half of the articles of --eval-folder.");
+        Add("--data", defaults.DataFolder, (o, v) => o with { DataFolder = DataFolderOf(v) },
+            "Folder for uploaded files and the local server's data.");
+        Add<string?>("--address", default, (o, v) => o with { Address = v },
+            "HOST:PORT of a running server, or https://HOST:PORT; a login is taken from MILVUS_TOKEN. Default: 127.0.0.1:19530, where "
+            + "a server is started if none is listening.");
+        Add("--server-port", defaults.ServerPort, (o, v) => o with { ServerPort = v },
+            "Port of the local server, which is started if none is listening. With 0, or if another --data folder uses the port, a "
+            + "free one is chosen.");
+        Add("--port", PageServer.DefaultPort, (o, v) => o with { PagePort = v },
+            "Port of the web page on 127.0.0.1; if it is in use, a free port is chosen.");
+        Add<bool>("--no-page", default, (o, v) => o with { PagePort = v ? null : o.PagePort },
+            "Chat in the terminal only, without the web page.");
+        Add("--collection", defaults.Collection, (o, v) => o with { Collection = v }, "Alias under which the passages are kept.");
+        Add<bool>("--refit", default, (o, v) => o with { Refit = v },
+            "Embed everything again, and discard the vectors kept for other models.");
+        Add("--passages", defaults.Passages, (o, v) => o with { Passages = Math.Clamp(v, 1, 200) },
+            "The sentences of this many hits of the hybrid search, and of two fifths more, are reranked.");
+        Add<double?>("--threshold", default, (o, v) => o with { Threshold = v },
+            "Confidence (0 to 1, default 0.5) below which the best match is marked as unsure, or, if it is unrelated, replaced by \"I "
+            + "don't know\". 0 always answers.", ParseThreshold);
+        Add<Uri?>("--embeddings-url", default, (o, v) => o with { EmbeddingsUrl = v },
+            "Base address of an OpenAI-compatible endpoint (…/v1) or of Ollama, for embeddings.", ParseAddress);
+        Add("--embeddings-model", defaults.EmbeddingsModel, (o, v) => o with { EmbeddingsModel = v }, "Its model.");
+        Add("--embeddings-batch", defaults.EmbeddingsBatch, (o, v) => o with { EmbeddingsBatch = v },
+            "Texts per request to that endpoint; some servers accept only 10 or 32.", ParseCount);
+        Add("--query-prefix", defaults.QueryPrefix, (o, v) => o with { QueryPrefix = v },
+            "Text that this model expects before a question, such as \"query: \".");
+        Add("--passage-prefix", defaults.PassagePrefix, (o, v) => o with { PassagePrefix = v },
+            "The same before a passage. Changing it embeds everything again.");
+        Add<Uri?>("--chat-url", default, (o, v) => o with { ChatUrl = v },
+            "Base address of an OpenAI-compatible endpoint (…/v1) or of Ollama, whose model writes the answers. Keys come from "
+            + "RAG_API_KEY.", ParseAddress);
+        Add("--chat-model", defaults.ChatModel, (o, v) => o with { ChatModel = v }, "Its model.");
+        Add("--chat-length", defaults.ChatLength, (o, v) => o with { ChatLength = v },
+            "Characters after which a written answer is cut off.", ParseCount);
+        Add("--chat-timeout", defaults.ChatTimeoutSeconds, (o, v) => o with { ChatTimeoutSeconds = v },
+            "Seconds for which the language model may send nothing.", ParseCount);
+        Add("--chat-context", defaults.ChatContext, (o, v) => o with { ChatContext = v },
+            "Tokens in the language model's context, at least 2048. The prompt takes up to three quarters.",
+            result => ParseCount(result, least: 2_048));
+        Add<bool>("--plain", default, (o, v) => o with { Plain = v }, "Plain text without colors, as when output is piped.");
+        Add<bool>("--allow-other-accounts", default, (o, v) => o with { AllowOtherAccounts = v },
+            "Let every account on this computer use the page, MCP over HTTP and the local server.");
         root.Validators.Add(result =>
         {
-            if (result.GetResult(embeddingsUrl) is null && $"{result.GetValue(queryPrefix)}{result.GetValue(passagePrefix)}".Length > 0)
+            var prefixes = result.GetValue<string>("--query-prefix") + result.GetValue<string>("--passage-prefix");
+            if (result.GetResult("--embeddings-url") is null && prefixes.Length > 0)
             {
                 result.AddError("--query-prefix and --passage-prefix need --embeddings-url; the built-in model takes no prefix.");
             }
         });
-        root.SetAction((parsed, ct) => run(
-            new RagOptions
-            {
-                Ask = parsed.GetValue(ask),
-                Mcp = parsed.GetValue(mcp),
-                Evaluate = parsed.GetValue(eval),
-                Calibrate = parsed.GetValue(calibrate),
-                EvaluationFolder = parsed.GetValue(evalFolder) is { } set ? UserPath.ExpandHome(set) : null,
-                Documents = parsed.GetValue(documents) ?? [],
-                Remove = parsed.GetValue(remove) ?? [],
-                DataFolder = DataFolderOf(parsed.GetValue(data)!),
-                Address = parsed.GetValue(address),
-                ServerPort = parsed.GetValue(serverPort),
-                PagePort = parsed.GetValue(noPage) ? null : parsed.GetValue(port),
-                Collection = parsed.GetValue(collection)!,
-                Refit = parsed.GetValue(refit),
-                Passages = Math.Clamp(parsed.GetValue(passages), 1, 200),
-                Threshold = parsed.GetValue(threshold),
-                EmbeddingsUrl = parsed.GetValue(embeddingsUrl),
-                EmbeddingsModel = parsed.GetValue(embeddingsModel)!,
-                EmbeddingsBatch = parsed.GetValue(embeddingsBatch),
-                QueryPrefix = parsed.GetValue(queryPrefix)!,
-                PassagePrefix = parsed.GetValue(passagePrefix)!,
-                ChatLength = parsed.GetValue(chatLength),
-                ChatTimeoutSeconds = parsed.GetValue(chatTimeout),
-                ChatContext = parsed.GetValue(chatContext),
-                ChatUrl = parsed.GetValue(chatUrl),
-                ChatModel = parsed.GetValue(chatModel)!,
-                AllowOtherAccounts = parsed.GetValue(allowOthers),
-                Plain = parsed.GetValue(plain),
-            },
-            ct));
+        root.SetAction((parsed, ct) => run(setters.Aggregate(defaults, (options, set) => set(options, parsed)), ct));
         return root;
+
+        void Add<T>(string name, T? preset, Func<RagOptions, T, RagOptions> set, string description, Func<ArgumentResult, T>? parse = null)
+        {
+            var option = new Option<T>(name) { Description = description, CustomParser = parse };
+            option.DefaultValueFactory = preset is null or bool ? option.DefaultValueFactory : _ => preset;
+            root.Options.Add(option);
+            setters.Add((options, parsed) => set(options, parsed.GetValue(option)!));
+        }
     }
 
     /// <summary>Earlier releases created a folder named "~". A store in such a folder stays in use.</summary>

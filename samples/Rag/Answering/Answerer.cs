@@ -44,9 +44,10 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     {
         CheckLength(text);
         var (start, embedding, searching) = (Stopwatch.GetTimestamp(), TimeSpan.Zero, TimeSpan.Zero);
-        var searched = sources.Prepend("").ToList();
+        var (searched, failure) = (sources.Prepend("").ToList(), (string?)null);
         var (reading, isFollowUp) = await FollowUp.ResolveAsync(text, earlier?.Subject ?? "", RetrieveAsync);
         var question = Question.Of(reading.Query, reading.Hits, embedder.IsBuiltIn);
+        question = failure is null ? question : question with { Scoring = Scoring.Words };
         // A copy under another name is ranked too, because the question may name that file.
         var distinct = reading.Hits.DistinctBy(hit => (hit.Passage.Heading, hit.Content));
         var ranking = await _ranker.RankAsync(question, reading.Vector, [.. distinct], ct);
@@ -54,7 +55,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var (answer, hasWords) = (Compose(question, ranking) with { Context = context }, ranking is [{ Signals.PassageWords: >= 0.5 }, ..]);
         var isMatched = hasWords && answer is { IsKnown: true, IsUnsure: false };
         var next = FollowUp.Advance(context.Conversation, text, answer, hasWords, reading.Hits);
-        answer = answer.WithNotice(writer is null && earlier is not null && !isMatched ? ModelHint : null);
+        answer = answer.WithNotice(failure).WithNotice(writer is null && earlier is not null && !isMatched ? ModelHint : null);
         answer = writer is null || (earlier is null && !answer.IsKnown)
             ? answer with { Context = context with { Conversation = next.Add(text) } }
             : await AddPromptAsync();
@@ -72,7 +73,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
                 quoted.Concat(reading.Hits).Where(hit => hit.Passage.Units.Length > 0).DistinctBy(hit => hit.Content),
                 await store.GetAsync([.. next.Turns.Reverse().SelectMany(turn => turn.Passages ?? [])], searched, ct),
                 earlier is not { Documents.Count: > 0, Subject.Length: > 0 } ? [] : await store.FindAsync(
-                    reading.Vector, Question.SearchTextOf(text), searched, QuotesMax, ct, FilterOf(earlier.Documents)),
+                    reading.Vector, Question.SearchTextOf(text), searched, QuotesMax, ct, FilterOf(earlier.Documents), failure is not null),
             ];
             var (documents, isWhole) = earlier is null || next.Documents.Count == 0 || FollowUp.IsSpecific(text, isMatched)
                 ? ([], true)
@@ -86,9 +87,9 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         async Task<Retrieval> RetrieveAsync(string query)
         {
             var began = Stopwatch.GetTimestamp();
-            var vector = await embedder.EmbedAsync(query, ct);
+            var vector = await EmbedAsync(query, store, reason => failure = $"Searched by keyword only: {reason}", ct);
             var (words, embedded) = (Question.SearchTextOf(query), Stopwatch.GetTimestamp());
-            var hits = await store.FindAsync(vector, words, searched, RankedPassages(passages), ct);
+            var hits = await store.FindAsync(vector, words, searched, RankedPassages(passages), ct, isByWordsOnly: failure is not null);
             (embedding, searching) =
                 (embedding + Stopwatch.GetElapsedTime(began, embedded), searching + Stopwatch.GetElapsedTime(embedded));
             return new Retrieval(query, vector, hits);
@@ -112,20 +113,27 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         Action<string>? onKeywordsOnly = null)
     {
         CheckSearch(query, limit);
+        var vector = await EmbedAsync(query, store, onKeywordsOnly, ct);
+        return await store.FindAsync(
+            vector, Question.SearchTextOf(query), sources, limit, ct, condition, !vector.Span.ContainsAnyExcept(0));
+    }
+
+    /// <summary>Returns zeros if the endpoint fails and a keyword search is allowed.</summary>
+    private async Task<ReadOnlyMemory<float>> EmbedAsync(
+        string query, PassageStore store, Action<string>? onKeywordsOnly, CancellationToken ct)
+    {
         var mayFallBack = onKeywordsOnly is not null && store.HasWords && !embedder.IsBuiltIn;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(ct);
         deadline.CancelAfter(mayFallBack ? QueryEmbeddingTimeout : Timeout.InfiniteTimeSpan);
-        ReadOnlyMemory<float>? vector = null;
         try
         {
-            vector = await embedder.EmbedAsync(query, deadline.Token);
+            return await embedder.EmbedAsync(query, deadline.Token);
         }
         catch (Exception e) when (mayFallBack && !ct.IsCancellationRequested)
         {
             onKeywordsOnly!(deadline.IsCancellationRequested ? $"no result within {QueryEmbeddingTimeout.TotalSeconds} s." : e.Message);
+            return new float[embedder.Dimension];
         }
-        return await store.FindAsync(
-            vector ?? new float[embedder.Dimension], Question.SearchTextOf(query), sources, limit, ct, condition, vector is null);
     }
 
     public static void CheckSearch(string query, int limit)
@@ -157,8 +165,9 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var answer = related.Count == 0
             ? new Answer(false, confidence, [], null, QuoteRange.Around(best).ToQuote(0), default)
             : new Answer(true, confidence, [.. Quotes(related)], null, null, default) { IsUnsure = confidence < confidenceMin };
+        var isUnknown = scoring == Scoring.Words && embedder.IsBuiltIn;
         return answer
-            .WithNotice(scoring == Scoring.Words ? $"Ranked by words: the model does not know {question.Language.Name}." : null)
+            .WithNotice(isUnknown ? $"Ranked by words: the model does not know {question.Language.Name}." : null)
             .WithNotice(isForeign ? "The question and the best match are in different languages." : null);
     }
 

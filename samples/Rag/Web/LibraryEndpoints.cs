@@ -36,34 +36,17 @@ internal static class LibraryEndpoints
                 : throw new BadHttpRequestException($"{path} no longer exists.", StatusCodes.Status404NotFound));
         app.MapPost("/api/tick", async (Tick tick, CancellationToken ct) =>
         {
-            await restarts.RunAsync(
-                async again =>
-                {
-                    await library.TickAsync(tick.Source, tick.IsTicked, again);
-                    return true;
-                },
-                ct);
+            await restarts.RunAsync(again => library.TickAsync(tick.Source, tick.IsTicked, again), ct);
             // At a start, files are read anyway; to interrupt that would cost more than it brings.
             if (tick.IsTicked && !jobs.IsReadingBehind)
             {
-                jobs.Start(NameOf(tick.Source), (progress, stop) => restarts.RunAsync(
-                    async again =>
-                    {
-                        await library.RefreshAsync(tick.Source, progress, again);
-                        return true;
-                    },
-                    stop));
+                jobs.Start(NameOf(tick.Source),
+                    (progress, stop) => restarts.RunAsync(again => library.RefreshAsync(tick.Source, progress, again), stop));
             }
         });
         app.MapPost("/api/remove", (Removal removal) => jobs.Start(
             NameOf(removal.Source),
-            (_, ct) => restarts.RunAsync(
-                async again =>
-                {
-                    await library.RemoveAsync(removal.Source, again);
-                    return true;
-                },
-                ct),
+            (_, ct) => restarts.RunAsync(again => library.RemoveAsync(removal.Source, again), ct),
             doing: "Removing"));
         app.MapPost("/api/folders", (Folder folder) =>
         {

@@ -63,13 +63,7 @@ internal sealed class PageServer : IAsyncDisposable
         CancellationToken ct) =>
         _jobs.RunBehindAsync(
             name, progress,
-            (onPage, turn) => _restarts.RunAsync(
-                async again =>
-                {
-                    await work(onPage, again);
-                    return true;
-                },
-                turn),
+            (onPage, turn) => _restarts.RunAsync(again => work(onPage, again), turn),
             ct);
 
     public async ValueTask DisposeAsync()

@@ -15,6 +15,12 @@ internal sealed class RestartRetry(IDatabaseServer server)
     /// <summary>A broken connection is noticed before the end of the process is.</summary>
     private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(1);
 
+    public Task RunAsync(Func<CancellationToken, Task> work, CancellationToken ct) => RunAsync(async again =>
+    {
+        await work(again);
+        return true;
+    }, ct);
+
     public async Task<T> RunAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken ct)
     {
         for (var attempt = 1; ; attempt++)

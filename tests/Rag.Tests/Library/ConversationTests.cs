@@ -138,6 +138,16 @@ public sealed class ConversationTests(LibraryServer server) : IClassFixture<Libr
     }
 
     [Fact]
+    public async Task Question_is_answered_by_keyword_if_the_endpoint_fails()
+    {
+        using var model = new WordsEmbedder();
+        using var library = await server.OpenAsync(_alias, embedder: model.As("one"));
+        model.BeforeEmbedding = _ => throw new IOException("daily quota");
+        var answer = await library.AskAsync(First, default);
+        Assert.Equal(("boiler.md", "Searched by keyword only: daily quota"), (answer.Quotes[0].Path, answer.Notice));
+    }
+
+    [Fact]
     public async Task Malformed_conversation_is_rejected() =>
         await Assert.ThrowsAsync<MiniMilvusException>(() => _library.QuoteAsync("Why?", new Conversation("a", default, []), default));
 
