@@ -51,6 +51,9 @@ public readonly record struct IndexSearch
     /// </summary>
     public float PruneBeyond { get; init; } = float.PositiveInfinity;
 
+    /// <summary>If set, a <see cref="Quantized.QuantizedGraph"/> may add its candidates here and return no results.</summary>
+    internal Quantized.RerankQueue? Reranking { get; init; }
+
     /// <summary>Rows beyond this distance may be left out.</summary>
     internal float Cutoff => Math.Min(Farthest, PruneBeyond);
 

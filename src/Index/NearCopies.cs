@@ -18,7 +18,7 @@ internal static class NearCopies
     public const int Stride = 4, Samples = 5;
 
     /// <summary>Near copies are this many times closer to each other than to the query and to other rows, in squared distance.</summary>
-    private const float Ratio = 6;
+    public const float Ratio = 6;
 
     /// <summary>Whether near copies fill the beam of a full-precision search.</summary>
     /// <param name="rowOf">The row of each node; empty if they have the same numbers.</param>

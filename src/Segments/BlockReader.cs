@@ -3,7 +3,6 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Objects;
 using static MiniMilvus.Segments.BlockTable;
 
@@ -116,13 +115,7 @@ internal sealed class BlockReader
 
     private void CopyRows(Block block, ReadOnlySpan<byte> validity, ReadOnlySpan<byte> offsetBytes, ReadOnlySpan<byte> values)
     {
-        var checksum = Crc32C.Finish(Crc32C.Append(Crc32C.Append(Crc32C.Append(Crc32C.Start, validity), offsetBytes), values));
-        if (checksum != block.Checksum)
-        {
-            throw MiniMilvusException.Corrupted(
-                $"{_file.Path}: expected checksum {block.Checksum:x8} for rows {block.FirstRow}-{block.EndRow - 1}, found {checksum:x8}");
-        }
-
+        block.Verify(_file.Path, validity, offsetBytes, values);
         var offsets = MemoryMarshal.Cast<byte, int>(offsetBytes);
         for (; _copied < _rows.Length && _rows.Span[_copied] < block.EndRow; _copied++)
         {

@@ -33,7 +33,7 @@ internal sealed class BlockTable
     private ReadOnlySpan<int> EndRows => Words.Slice(HeaderWords + Count, Count);
     private ReadOnlySpan<int> EndOffsets => Words.Slice(HeaderWords + (2 * Count), Count);
     private long OffsetsAt => ValidityAt + (HasNulls ? _rows : 0L);
-    private long ValuesAt => OffsetsAt + OffsetBytes(_rows);
+    public long ValuesAt => OffsetsAt + OffsetBytes(_rows);
 
     /// <summary>False for an unknown version too, because the file can still be read whole.</summary>
     public static bool Exists(SegmentFile file) => MemoryMarshal.TryRead(file.Blocks.Span, out int version) && version == Version;
@@ -156,7 +156,18 @@ internal sealed class BlockTable
         return state;
     }
 
-    internal readonly record struct Block(int FirstRow, int EndRow, uint Checksum, Extent Validity, Extent Offsets, Extent Values);
+    internal readonly record struct Block(int FirstRow, int EndRow, uint Checksum, Extent Validity, Extent Offsets, Extent Values)
+    {
+        public void Verify(string path, ReadOnlySpan<byte> validity, ReadOnlySpan<byte> offsets, ReadOnlySpan<byte> values)
+        {
+            var found = Crc32C.Finish(Crc32C.Append(Crc32C.Append(Crc32C.Append(Crc32C.Start, validity), offsets), values));
+            if (found != Checksum)
+            {
+                throw MiniMilvusException.Corrupted(
+                    $"{path}: expected checksum {Checksum:x8} for rows {FirstRow}-{EndRow - 1}, found {found:x8}");
+            }
+        }
+    }
 
     internal readonly record struct Extent(long Start, long Bytes)
     {

@@ -36,6 +36,8 @@ public sealed class SegmentReader
 
     public string Path { get; }
 
+    internal IObjectStore Store => _store;
+
     public static async ValueTask<SegmentReader> OpenAsync(IObjectStore store, string manifestPath, CancellationToken ct) =>
         new(store, await store.GetAsync(manifestPath, ct), manifestPath);
 
@@ -140,7 +142,7 @@ public sealed class SegmentReader
         return Decode(file, view.Bytes, view.Checksum).Take(rows.Span);
     }
 
-    private ValueTask<FileView> ViewAsync(SegmentFile file, CancellationToken ct) =>
+    internal ValueTask<FileView> ViewAsync(SegmentFile file, CancellationToken ct) =>
         file.IsEmbedded ? new(FileView.Of(CopyEmbedded(file))) : _store.ViewAsync(file.Path, ct);
 
     /// <summary>The copy is aligned, and does not keep the other columns in memory.</summary>
@@ -151,7 +153,7 @@ public sealed class SegmentReader
         ?? throw MiniMilvusException.NotFound(ErrorReason.FieldNotFound, $"{Path}: no column of field {field}");
 
     /// <param name="verified">The checksum, if the store has computed it. A second pass would fault in every page of a mapped file.</param>
-    private Column Decode(SegmentFile file, ReadOnlyMemory<byte> bytes, uint? verified = null)
+    internal Column Decode(SegmentFile file, ReadOnlyMemory<byte> bytes, uint? verified = null)
     {
         var checksum = verified ?? Crc32C.Of(bytes.Span);
         if (bytes.Length != file.Bytes || checksum != file.Checksum)

@@ -37,7 +37,7 @@ public sealed class ScrubTests : IDisposable
         using var scrub = new Scrub(Begin, (key, _) => { _reported.Add(key); return default; }, options, _time, NullLogger.Instance);
         using var stop = new CancellationTokenSource();
         var running = scrub.RunAsync(stop.Token);
-        Assert.InRange(await RoundAsync(scrub, 1), 3600 + 5, 3600 + 10); // 6.25 MiB at 1 MiB/s
+        Assert.InRange(await RoundAsync(scrub, 1), 60 + 5, 60 + 10); // 6.25 MiB at 1 MiB/s
         Assert.Equal(0, scrub.Damaged);
 
         Flip(Directory.EnumerateFiles(_folder.Path, "*.wal", SearchOption.AllDirectories).First());

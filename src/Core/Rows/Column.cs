@@ -32,6 +32,9 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
     /// <summary>For a column of primary keys, their hashes, which are computed on first use.</summary>
     internal uint[] KeyHashes => _keyHashes ??= KeyBloomFilter.HashesOf(this);
 
+    /// <summary>Null if all rows were verified when the column was opened.</summary>
+    internal RowVerifier? Verifier { get; private set; }
+
     internal bool IsVariable => this is StringColumn or BytesColumn;
 
     public bool IsNull(int row) => Valid is not null && !Valid[row];
@@ -92,6 +95,13 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
 
     /// <summary>A column of this variable-length type over other values.</summary>
     internal abstract Column Over(FieldId field, PackedValues values, bool[]? valid);
+
+    /// <summary>Must be called before the column is used.</summary>
+    internal void VerifyOnUse(RowVerifier verifier)
+    {
+        Verifier = verifier;
+        Packed?.Verifier = verifier;
+    }
 
     internal abstract void Encode(IBufferWriter<byte> to);
 

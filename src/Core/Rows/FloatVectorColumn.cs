@@ -13,17 +13,17 @@ public sealed class FloatVectorColumn(FieldId field, int dim, ReadOnlyMemory<flo
 {
     public int Dim => Width;
 
-    public override long Bytes => 4L * Values.Length;
+    public override long Bytes => 4L * Unverified.Length;
 
     public override FilterValueKind FilterKind => FilterValueKind.None;
 
     internal override int EncodedDim => Dim;
 
-    internal override long ValueBytes => 4L * Values.Length;
+    internal override long ValueBytes => 4L * Unverified.Length;
 
     public override float Filler => 0;
 
-    public ReadOnlySpan<float> Row(int row) => Values.Span.Slice(row * Dim, Dim);
+    public ReadOnlySpan<float> Row(int row) => RowsAt(row, 1);
 
     public override void Check(CollectionSchema schema, FieldSchema field, ValueLimits limits)
     {

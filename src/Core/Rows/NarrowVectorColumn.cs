@@ -14,13 +14,13 @@ public sealed class NarrowVectorColumn(FieldId field, DataType type, int dim, Re
 {
     public int Dim { get; } = dim;
 
-    public override long Bytes => Values.Length;
+    public override long Bytes => Unverified.Length;
 
     public override FilterValueKind FilterKind => FilterValueKind.None;
 
     internal override int EncodedDim => Dim;
 
-    internal override long ValueBytes => Values.Length;
+    internal override long ValueBytes => Unverified.Length;
 
     public override byte Filler => 0;
 
@@ -33,10 +33,10 @@ public sealed class NarrowVectorColumn(FieldId field, DataType type, int dim, Re
             : throw MiniMilvusException.Internal($"field {floats.Field}: expected values of type {type}, found other floats");
     }
 
-    public ReadOnlySpan<byte> Row(int row) => Values.Span.Slice(row * Width, Width);
+    public ReadOnlySpan<byte> Row(int row) => RowsAt(row, 1);
 
     /// <summary>Fills <paramref name="to"/> with the floats of the rows from <paramref name="firstRow"/> on.</summary>
-    public void Widen(int firstRow, Span<float> to) => VectorElements.Widen(Values.Span[(firstRow * Width)..], Type, to);
+    public void Widen(int firstRow, Span<float> to) => VectorElements.Widen(RowsAt(firstRow, (to.Length + Dim - 1) / Dim), Type, to);
 
     public FloatVectorColumn ToFloats()
     {

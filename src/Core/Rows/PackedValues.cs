@@ -18,7 +18,16 @@ internal sealed class PackedValues(ReadOnlyMemory<byte> offsets, (int Start, Rea
 {
     public int Count => (offsets.Length / sizeof(int)) - 1;
 
-    public ReadOnlySpan<int> Offsets => MemoryMarshal.Cast<byte, int>(offsets.Span);
+    public RowVerifier? Verifier { get; set; }
+
+    public ReadOnlySpan<int> Offsets
+    {
+        get
+        {
+            Verifier?.VerifyAll();
+            return MemoryMarshal.Cast<byte, int>(offsets.Span);
+        }
+    }
 
     /// <summary>The encoded size. It stays available after the memory is freed.</summary>
     public long Bytes { get; } = (long)offsets.Length + MemoryMarshal.Read<int>(offsets.Span[^sizeof(int)..]);
@@ -27,6 +36,7 @@ internal sealed class PackedValues(ReadOnlyMemory<byte> offsets, (int Start, Rea
     {
         get
         {
+            Verifier?.Verify(row);
             var (bounds, chunk) = (MemoryMarshal.Read<long>(offsets.Span[(row * sizeof(int))..]), chunks.Length - 1);
             var (start, end) = ((int)bounds, (int)(bounds >> 32));
             while (chunks[chunk].Start > start)
@@ -83,7 +93,7 @@ internal sealed class PackedValues(ReadOnlyMemory<byte> offsets, (int Start, Rea
 
     public void Encode(IBufferWriter<byte> to)
     {
-        to.Write(offsets.Span);
+        to.Write(MemoryMarshal.AsBytes(Offsets));
         foreach (var piece in PiecesOf(0, Count))
         {
             to.Write(piece.Span);

@@ -16,7 +16,17 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
     private T[]? _unpacked;
 
     /// <summary>For stored text and other variable-length values, the first use decodes every row and keeps the result.</summary>
-    public ReadOnlyMemory<T> Values => Packed is null ? _values : _unpacked ??= [.. Enumerable.Range(0, Count).Select(At)];
+    public ReadOnlyMemory<T> Values
+    {
+        get
+        {
+            Verifier?.VerifyAll();
+            return Packed is null ? _values : _unpacked ??= [.. Enumerable.Range(0, Count).Select(At)];
+        }
+    }
+
+    /// <summary>Fixed-length values. The caller must pass the rows that it reads to <see cref="Column.Verifier"/>.</summary>
+    internal ReadOnlyMemory<T> Unverified => _values;
 
     /// <summary>What stands in the place of a null.</summary>
     public abstract T Filler { get; }
@@ -127,7 +137,14 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
     }
 
     /// <summary>The value of a row in a column of width 1. No other row is decoded.</summary>
-    internal virtual T At(int row) => _values.Span[row];
+    internal virtual T At(int row) => RowsAt(row, 1)[0];
+
+    /// <summary>Fixed-length rows. Unlike <see cref="Values"/>, this verifies no others.</summary>
+    private protected ReadOnlySpan<T> RowsAt(int first, int count)
+    {
+        Verifier?.Verify(first, count);
+        return _values.Span.Slice(first * Width, count * Width);
+    }
 
     private protected virtual Memory<T> Allocate(int length, List<IDisposable> chunks) => new T[length];
 
@@ -201,7 +218,7 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
             }
             else
             {
-                source.Values.Span.Slice(fromRow * _width, _width).CopyTo(_values.AsSpan(row * _width));
+                source.RowsAt(fromRow, 1).CopyTo(_values.AsSpan(row * _width));
             }
         }
     }

@@ -23,8 +23,9 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
     /// <param name="allowed">The rows that pass the filter; null if there is no filter.</param>
     /// <param name="limit">The exclusive row limit.</param>
     /// <param name="width">The number of rows to keep, a multiple of 8.</param>
+    /// <param name="usesSigns">Skips rows whose sign bits put them well outside the beam.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Run(BitSet? allowed, int limit, int width)
+    public void Run(BitSet? allowed, int limit, int width, bool usesSigns)
     {
         int* rows = stackalloc int[BlockRows + 64];
         int end = allowed is null ? limit : Math.Min(limit, allowed.Length), found = 0;
@@ -33,11 +34,30 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
             for (ulong bits = allowed?.WordWithin(word, 0, end) ?? BitSet.RangeMask(word, 0, end); bits != 0; bits &= bits - 1)
                 rows[found++] = (word << 6) + BitOperations.TrailingZeroCount(bits);
             if (found < BlockRows) continue;
-            ComputeDistances(rows, found, width);
+            ComputeDistances(rows, usesSigns ? Preselect(rows, found, width) : found, width);
             found = 0;
         }
 
-        ComputeDistances(rows, found, width);
+        ComputeDistances(rows, usesSigns ? Preselect(rows, found, width) : found, width);
+    }
+
+    /// <summary>Moves the promising rows to the front, and returns their count.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private int Preselect(int* rows, int count, int width)
+    {
+        const int GroupRows = 16;
+        int* group = stackalloc int[GroupRows + BatchRows];
+        (ulong last, int kept) = (scratch.Beam[width - 1], 0);
+        if (last == BeamKey.None) return count;
+        for (int first = 0, ahead = 0; first < count; first += GroupRows)
+        {
+            for (; ahead < Math.Min(count, first + (3 * GroupRows)); ahead++) _records.PrefetchSigns(rows[ahead]);
+            int size = Math.Min(GroupRows, count - first);
+            for (int i = 0; i < size; i++) group[i] = rows[first + i];
+            kept += _query.Preselect<TKernels>(group, size, _records, last, last, rows + kept);
+        }
+
+        return kept;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -110,6 +110,6 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
         int found = Snapshot.Search(_kernels, query, search, k, limit, allowed, pool, results, ref stats);
         GC.KeepAlive(this);
-        return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
+        return found == QuantizedSnapshot.Queued ? 0 : found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }
 }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Index.Ranking;
@@ -13,6 +12,9 @@ namespace MiniMilvus.Index.Quantized;
 /// <summary>Searches a fixed set of rows of a growing or sealed graph. See <see cref="QuantizedGraph"/> for the idea.</summary>
 internal sealed unsafe class QuantizedSnapshot
 {
+    /// <summary>The result of a search whose candidates went to <see cref="IndexSearch.Reranking"/>.</summary>
+    public const int Queued = -1;
+
     /// <summary>
     /// The cost model for choosing between a graph traversal and a scan: the cost of one hop, and a scan's fixed overhead per row. The unit
     /// is the time to scan one byte of an int8 vector.
@@ -23,8 +25,8 @@ internal sealed unsafe class QuantizedSnapshot
     private const int Int8ScanRowsMin = 256;
     private const int FrontierMax = 4096;
 
-    /// <summary>How many rows ahead reranking prefetches.</summary>
-    private const int PrefetchRows = 4;
+    /// <summary>A scan of this many rows and dimensions preselects by sign bits, which makes it several times faster.</summary>
+    private const int SignScanRowsMin = 1024, SignScanDimensionMin = 256, SignScanSpeedup = 4;
 
     /// <summary>The traversal runs unfiltered if at most 1/64 of the rows are too new to be visible.</summary>
     private const int RowsPerHiddenRow = 64;
@@ -83,7 +85,8 @@ internal sealed unsafe class QuantizedSnapshot
         where TKernels : struct, IGraphKernels
     {
         int ef = Math.Min(Math.Max(search.Ef, k), Count), width = (ef + 7) / 8 * 8;
-        bool isScan = VectorIndex.ChoosesScan(search.Path, allowed, Count, RowsPerHop * width);
+        bool usesSigns = allowed < limit && allowed >= Math.Max(SignScanRowsMin, 32L * k) && _records.Padded >= SignScanDimensionMin;
+        bool isScan = VectorIndex.ChoosesScan(search.Path, allowed, Count, RowsPerHop * width * (usesSigns ? SignScanSpeedup : 1));
         // An int8 scan reads a quarter of the bytes of an exact scan, but keeping its candidates sorted costs about k² steps.
         bool isInt8ScanCheaper = allowed >= Math.Max(Int8ScanRowsMin, 4L * k) && (long)k * k <= (long)allowed * _records.Padded / 4;
         if (isScan && (search.Path == SearchPath.Scan || !isInt8ScanCheaper)) return 0;
@@ -93,12 +96,20 @@ internal sealed unsafe class QuantizedSnapshot
             scratch.Prepare(rows: 0, ef: 0, slots: 0, query.Length); // Sizes only the query buffer.
             _source.Space.Prepare(query, scratch.Query);
             var heap = new TopKHeap(k);
-            bool walkSucceeded = !isScan && (search.Allowed is null || allowed == limit
-                ? Walk<TKernels, RowsBelow>(query, search, new RowsBelow(limit), allowed, ef, scratch, ref heap, ref stats)
-                : Walk<TKernels, RowsInBelow>(
-                    query, search, new RowsInBelow(search.Allowed, limit), allowed, ef, scratch, ref heap, ref stats));
-            if (!walkSucceeded && !(isInt8ScanCheaper && ScanInt8<TKernels>(query, search, limit, allowed, scratch, ref heap, ref stats)))
-                return 0;
+            float scale = 0;
+            ReadOnlySpan<ulong> beam = isScan ? [] : search.Allowed is null || allowed == limit
+                ? Walk<TKernels, RowsBelow>(query, search, new(limit), allowed, k, ef, scratch, out scale, ref stats)
+                : Walk<TKernels, RowsInBelow>(query, search, new(search.Allowed, limit), allowed, k, ef, scratch, out scale, ref stats);
+            var reranker = new Reranker(_source, _records, _duplicates, search.Allowed, limit, scale);
+            if (search.Reranking is { } queue && limit == Count && !beam.IsEmpty && beam[k - 1] != BeamKey.None)
+            {
+                queue.Add(reranker, beam);
+                return Queued;
+            }
+
+            if (!beam.IsEmpty) Rerank(reranker, beam, search.Cutoff, scratch, ref heap, ref stats);
+            else if (!isInt8ScanCheaper
+                || !ScanInt8<TKernels>(query, search, limit, allowed, usesSigns && isScan, scratch, ref heap, ref stats)) return 0;
             int found = heap.DrainSorted(results);
             return found == k || (found > 0 && results[found - 1].Distance > search.Cutoff) ? found : 0;
         }
@@ -108,8 +119,9 @@ internal sealed unsafe class QuantizedSnapshot
         }
     }
 
-    private bool Walk<TKernels, TFilter>(
-        ReadOnlySpan<float> query, in IndexSearch search, TFilter filter, int allowed, int ef, HnswScratch scratch, ref TopKHeap heap,
+    /// <returns>The beam, which is empty if the traversal gave up or is unreliable.</returns>
+    private ReadOnlySpan<ulong> Walk<TKernels, TFilter>(
+        ReadOnlySpan<float> query, in IndexSearch search, TFilter filter, int allowed, int k, int ef, HnswScratch scratch, out float scale,
         ref SearchStats stats)
         where TKernels : struct, IGraphKernels
         where TFilter : struct, IRowFilter
@@ -118,7 +130,7 @@ internal sealed unsafe class QuantizedSnapshot
         int width = (ef + 7) / 8 * 8;
         bool isUnfiltered = typeof(TFilter) == typeof(RowsBelow) && Count - allowed <= Count / RowsPerHiddenRow;
         // Fetch extra rows, because the row limit may hide some.
-        int wanted = isUnfiltered && allowed < Count ? Math.Min(ef, heap.K + (heap.K / 16) + 1) : heap.K;
+        int wanted = isUnfiltered && allowed < Count ? Math.Min(ef, k + (k / 16) + 1) : k;
         WalkReach reach = WalkReach.Of(wanted, ef, Growth);
         // Size the frontier so that, on average, it holds as many allowed nodes as the beam of an unfiltered search.
         int frontier = isUnfiltered ? 0 : (int)Math.Clamp(2L * width * Count / allowed, width, Math.Max(width, FrontierMax)) / 8 * 8;
@@ -136,21 +148,36 @@ internal sealed unsafe class QuantizedSnapshot
         }
 
         ReadOnlySpan<ulong> beam = new(memory.Beam, reach.Width);
+        scale = quantized.Scale;
+        if (!isDone || search.Path == SearchPath.Walk) return isDone ? beam : [];
+        ulong last = _source.Space.Metric == MetricType.IP ? beam[k - 1] : BeamKey.None;
+        return HasNearCopies<TKernels>(beam, query, memory, quantized.Tolerance)
+            || (last != BeamKey.None && LongVectors.Surround(BeamKey.Node(last), _records)) ? [] : beam;
+    }
+
+    /// <summary>Reads full-precision vectors only if the int8 vectors do not rule out <see cref="NearCopies"/>.</summary>
+    private bool HasNearCopies<TKernels>(ReadOnlySpan<ulong> beam, ReadOnlySpan<float> query, QuantizedScratch memory, float tolerance)
+        where TKernels : struct, IGraphKernels
+    {
         Span<int> sampled = stackalloc int[NearCopies.Samples];
         int count = 0;
+        bool isSuspect = _source.Space.Metric == MetricType.IP; // Its int8 distances say little about angles.
         for (int rank = 0; count < sampled.Length && rank < beam.Length && beam[rank] != BeamKey.None; rank += NearCopies.Stride)
+        {
             sampled[count++] = BeamKey.Node(beam[rank]);
-        if (isDone) Rerank(beam, quantized.Scale, search.Cutoff, filter, _duplicates, scratch, ref heap, ref stats);
-        if (!isDone || search.Path == SearchPath.Walk) return isDone;
-        ulong last = _source.Space.Metric == MetricType.IP ? beam[heap.K - 1] : BeamKey.None;
-        return !NearCopies.Fill(sampled[..count], query, _source, Count)
-            && (last == BeamKey.None || !LongVectors.Surround(BeamKey.Node(last), _records));
+            if (count == 1 || isSuspect) continue;
+            QuantizedQuery row = QuantizedQuery.Of(sampled[count - 1], _records, memory);
+            float gap = row.DistanceTo<TKernels>(sampled[count - 2], _records) - row.Tolerance;
+            isSuspect = NearCopies.Ratio / 2 * gap < BeamKey.Distance(beam[rank]) + tolerance;
+        }
+
+        return isSuspect && NearCopies.Fill(sampled[..count], query, _source, Count);
     }
 
     /// <summary>Scans the int8 vectors of all allowed rows, then reranks.</summary>
     /// <returns>False if the beam could not hold all candidates for the top k.</returns>
     private bool ScanInt8<TKernels>(
-        ReadOnlySpan<float> query, in IndexSearch search, int limit, int allowed, HnswScratch scratch, ref TopKHeap heap,
+        ReadOnlySpan<float> query, in IndexSearch search, int limit, int allowed, bool usesSigns, HnswScratch scratch, ref TopKHeap heap,
         ref SearchStats stats)
         where TKernels : struct, IGraphKernels
     {
@@ -161,76 +188,24 @@ internal sealed unsafe class QuantizedSnapshot
             heap = new TopKHeap(heap.K);
             memory.Prepare(_records, width, frontier: 0);
             QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
-            new CodedScan<TKernels>(_records, quantized, memory).Run(search.Allowed, limit, width);
+            new CodedScan<TKernels>(_records, quantized, memory).Run(search.Allowed, limit, width, usesSigns);
             stats.DistanceComputations += allowed;
             ReadOnlySpan<ulong> beam = new(memory.Beam, width);
             // The scan already includes duplicates, so their chains are not followed.
-            if (Rerank(beam, quantized.Scale, search.Cutoff, new RowsBelow(limit), null, scratch, ref heap, ref stats)) return true;
+            if (Rerank(new(_source, _records, null, null, limit, quantized.Scale), beam, search.Cutoff, scratch, ref heap, ref stats))
+                return true;
             if (width > Math.Min(allowed / 1024, 128)) return false;
         }
     }
 
     /// <returns>False if the beam could not hold all rows that int8 distances cannot tell from the k-th.</returns>
-    private bool Rerank<TFilter>(ReadOnlySpan<ulong> beam, float scale, float cutoff, TFilter filter, int* duplicates,
-        HnswScratch scratch, ref TopKHeap heap, ref SearchStats stats)
-        where TFilter : struct, IRowFilter
+    private bool Rerank(
+        Reranker reranker, ReadOnlySpan<ulong> beam, float cutoff, HnswScratch scratch, ref TopKHeap heap, ref SearchStats stats)
     {
         ReadOnlySpan<float> prepared = scratch.Query.AsSpan(0, _source.Space.Dimension);
-        float rerankLimit = _source.Space.Metric switch
-        {
-            MetricType.L2 => Rerank<L2Metric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
-            MetricType.IP => Rerank<InnerProductMetric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
-            _ => Rerank<CosineMetric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
-        };
-        return beam[^1] == BeamKey.None || BeamKey.Distance(beam[^1]) > rerankLimit;
-    }
-
-    /// <summary>
-    /// Computes exact distances for the beam's candidates and adds them to the heap. Skips candidates that cannot be in the top k or within
-    /// the cutoff, even allowing for quantization error.
-    /// </summary>
-    /// <returns>The int8 distance beyond which candidates are skipped.</returns>
-    private float Rerank<TMetric, TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float cutoff,
-        TFilter filter, int* duplicates, ref TopKHeap heap, ref SearchStats stats)
-        where TMetric : struct, IMetric
-        where TFilter : struct, IRowFilter
-    {
-        int found = 0, prefetched = 0;
         float[] widened = ArrayPool<float>.Shared.Rent(prepared.Length);
-        float rerankLimit = float.PositiveInfinity, kth = BeamKey.Distance(beam[Math.Min(beam.Length, heap.K) - 1]);
-        // The k-th distance is NaN if that slot of the beam is empty.
-        ulong prefetchLimit = float.IsNaN(kth) ? BeamKey.None : BeamKey.LastOf(kth + RoundingError(kth, scale, scale));
-        for (int i = 0; i < beam.Length; i++)
-        {
-            ulong key = beam[i];
-            if (key == BeamKey.None || BeamKey.Distance(key) > rerankLimit) break;
-            for (; prefetched < Math.Min(i + PrefetchRows, beam.Length) && beam[prefetched] < prefetchLimit; prefetched++)
-                Prefetch.Bytes(_source.Stored(BeamKey.Node(beam[prefetched])));
-            int node = BeamKey.Node(key), copies = 0;
-            float distance = FloatSums<TMetric>.Distance(in prepared[0], in _source.Row(node, widened)[0], prepared.Length);
-            if (TMetric.UsesNorms) distance *= _source.InverseNorms[node];
-            stats.DistanceComputations++;
-            // Follow the duplicate chain only within the snapshot; see QuantizedWalk.IsAllowed.
-            for (int row = node; (uint)row < (uint)Count && copies < heap.K; row = duplicates == null ? -1 : duplicates[row])
-            {
-                if (!filter.Allows(row)) continue;
-                heap.Push(row, distance);
-                copies++;
-            }
-
-            found += copies;
-            if ((found >= heap.K || (copies > 0 && distance > cutoff)) && float.IsPositiveInfinity(rerankLimit))
-                rerankLimit = BeamKey.Distance(key) + RoundingError(BeamKey.Distance(key), scale, _records.Metadata(node)->Scale);
-        }
-
+        while (reranker.Step(beam, prepared, widened, cutoff, keyBase: 0, ref heap)) stats.DistanceComputations++;
         ArrayPool<float>.Shared.Return(widened);
-        return rerankLimit;
+        return beam[^1] == BeamKey.None || BeamKey.Distance(beam[^1]) > reranker.Limit;
     }
-
-    /// <summary>
-    /// The error margin for comparing squared int8 distances: four standard deviations. Rounding shifts each value randomly by up to half a
-    /// step, so the query and the row each contribute a standard deviation of 2 · distance · step / √12.
-    /// </summary>
-    private static float RoundingError(float squared, float queryStep, float rowStep) =>
-        8 * MathF.Sqrt(squared * ((queryStep * queryStep) + (rowStep * rowStep)) / 12);
 }

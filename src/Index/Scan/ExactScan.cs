@@ -70,7 +70,7 @@ public static class ExactScan
         {
             for (int i = 0; i < heaps.Length; i++)
                 source.Space.Prepare(queries.Slice(i * dimension, dimension), prepared.AsSpan(i * dimension, dimension));
-            var job = new Job<TFilter>(source, filter, bits, prepared, buffer, heaps, keyBase);
+            var job = new Job<TFilter>(source.Prepare(first, count, bits), filter, bits, prepared, buffer, heaps, keyBase);
             switch (source.Space.Metric)
             {
                 case MetricType.L2: job.Run<L2Metric>(first, count); break;

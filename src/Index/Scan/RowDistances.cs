@@ -14,6 +14,7 @@ public static class RowDistances
     public static void Measure(VectorSource source, int first, ReadOnlySpan<float> prepared, Span<float> into)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(prepared.Length, source.Space.Dimension);
+        source = source.Prepare(first, into.Length);
         switch (source.Space.Metric)
         {
             case MetricType.L2: Run<L2Metric>(source, first, prepared, into); break;

@@ -20,15 +20,17 @@ public sealed class ContiguousVectors : VectorSource
     {
     }
 
-    private ContiguousVectors(VectorSpace space, ReadOnlyMemory<float> values, NarrowVectorColumn? narrow) : base(space)
+    /// <param name="inverseNorms">If given, the caller computes each norm before its row is used.</param>
+    internal ContiguousVectors(VectorSpace space, ReadOnlyMemory<float> values, NarrowVectorColumn? narrow, float[]? inverseNorms = null)
+        : base(space)
     {
         if (values.Length % space.Dimension != 0)
             throw new ArgumentException($"expected a multiple of {space.Dimension} floats, found {values.Length}", nameof(values));
         (_values, _narrow, _singleBatch) = (values, narrow, [new(values, narrow, null, 0)]);
         Count = narrow?.Count ?? values.Length / space.Dimension;
         if (space.Metric != MetricType.Cosine) return;
-        _inverseNorms = new float[Count];
-        WriteInverseNorms(0, Count, values.Span, narrow, _inverseNorms);
+        _inverseNorms = inverseNorms ?? new float[Count];
+        if (inverseNorms is null) WriteInverseNorms(0, Count, values.Span, narrow, _inverseNorms);
     }
 
     /// <summary>Wraps a column of dense vectors of any element type.</summary>

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Scan;
 using MiniMilvus.Storage.Checksums;
@@ -37,8 +38,11 @@ public abstract class VectorSource
     public ReadOnlySpan<float> Row(int row) => Row(row, IsFloat32(row) ? default : new float[Space.Dimension]);
 
     /// <summary>The raw vector of a row. A narrow row is widened into the buffer.</summary>
-    internal ReadOnlySpan<float> Row(int row, Span<float> buffer) =>
+    internal virtual ReadOnlySpan<float> Row(int row, Span<float> buffer) =>
         Run(row, buffer[..Math.Min(buffer.Length, Space.Dimension)])[..Space.Dimension];
+
+    /// <summary>A source in which at least the allowed rows of this range, and their norms, can be read.</summary>
+    internal virtual VectorSource Prepare(int first, int count, BitSet? allowed = null) => this;
 
     /// <summary>The size of a buffer for <see cref="Run(int, Span{float})"/>.</summary>
     internal int BufferFloats => Math.Max(WidenedFloats, Space.Dimension);
@@ -55,7 +59,7 @@ public abstract class VectorSource
     }
 
     /// <summary>The memory that holds a row, for prefetching.</summary>
-    internal ReadOnlySpan<byte> Stored(int row) =>
+    internal virtual ReadOnlySpan<byte> Stored(int row) =>
         NarrowAt(row) is ({ } column, int index) ? column.Row(index) : MemoryMarshal.AsBytes(Run(row)[..Space.Dimension]);
 
     /// <summary>The column and position of a narrow row. The column is null for a row of floats.</summary>

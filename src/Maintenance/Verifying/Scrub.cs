@@ -12,8 +12,8 @@ public sealed class Scrub : IDisposable
     /// <summary>It rests after so many bytes, for as long as the pace asks.</summary>
     private const long RestBytes = 1024 * 1024;
 
-    /// <summary>The first round does not wait for the interval: a server that is started again every day would never come to it.</summary>
-    private static readonly TimeSpan s_firstAfterMax = TimeSpan.FromHours(1);
+    /// <summary>The first round does not wait for the interval, because a start does not verify large columns (Q19).</summary>
+    private static readonly TimeSpan s_firstAfterMax = TimeSpan.FromMinutes(1);
 
     /// <summary>A timer cannot wait for months.</summary>
     private static readonly TimeSpan s_sleepMax = TimeSpan.FromDays(1);

@@ -7,7 +7,7 @@ namespace MiniMilvus.Maintenance.Verifying;
 public sealed record ScrubOptions
 {
     /// <summary>
-    /// From the end of one round to the beginning of the next; 0 = never. The first begins an hour after the start at the latest.
+    /// From the end of one round to the beginning of the next; 0 = never. The first begins a minute after the start at the latest.
     /// </summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromHours(24);
 

@@ -76,7 +76,8 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         {
             return IsReleased(stored, record) || Eviction.LoadsNone
                 ? null
-                : await parts.Loader.LoadAsync(stored, SkippedFieldsOf(record), IsPrewarming || Eviction.IsPinned(record), ct);
+                : await parts.Loader.LoadAsync(stored, SkippedFieldsOf(record), IsPrewarming || Eviction.IsPinned(record), ct,
+                    isNew: shard.ReadsFrom != LogPosition.Max && !shard.Snapshot.Cold.Contains(stored));
         }
         catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && !parts.Store.IsLocal)
         {

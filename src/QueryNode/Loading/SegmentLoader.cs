@@ -7,6 +7,7 @@ using MiniMilvus.Index;
 using MiniMilvus.Index.Formats;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Segments;
+using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.QueryNode.Loading;
@@ -16,10 +17,12 @@ internal sealed class SegmentLoader(
     SegmentStore store, SealedBudget budget, DamageReports damage, IComputePool pool, QueryNodeOptions options)
 {
     /// <summary>Loads a segment's rows, or throws if they do not fit. The caller releases the segment.</summary>
-    public async Task<SealedSegment> LoadAsync(StoredSegment stored, ImmutableArray<FieldId> skipped, bool isPrewarm, CancellationToken ct)
+    /// <param name="isNew">New files are verified at once, while the log or the compaction inputs can still replace them (Q19).</param>
+    public async Task<SealedSegment> LoadAsync(
+        StoredSegment stored, ImmutableArray<FieldId> skipped, bool isPrewarm, CancellationToken ct, bool isNew = false)
     {
         var record = stored.Record;
-        if (TryAcquireLender(stored, skipped) is { } lender)
+        if (!damage.Suspects.ContainsKey(record.Id) && TryAcquireLender(stored, skipped) is { } lender)
         {
             var shared = new Residency(budget, stored, skipped, lender.Residency!.IsMapped);
             budget.Add(shared);
@@ -50,7 +53,8 @@ internal sealed class SegmentLoader(
                 var heap = SegmentStore.HeapBytes(columns, reader.Manifest.Rows);
                 await FetchAsync(residency, heap, [.. files, .. residency.Indexes.SelectMany(FilesOf)], isPrewarm, ct);
                 var source = SourceOf(residency) == store.Objects ? reader : await SegmentStore.OpenAsync(store.Origin, record, ct);
-                residency.Segment = await store.LoadColumnsAsync(record, source, columns, mappedBytesMin: 0, residency, ct);
+                residency.Segment = await store.LoadColumnsAsync(record, source, columns, mappedBytesMin: 0, residency, ct,
+                    isNew || isPrewarm || damage.IsSuspect(record) ? null : found => OnDamagedBlock(stored, found));
                 budget.Add(residency);
                 return residency.Segment;
             }
@@ -96,6 +100,17 @@ internal sealed class SegmentLoader(
         }
 
         return loaded;
+    }
+
+    /// <summary>Starts the recovery of every shard that uses the file, including forks that borrow it.</summary>
+    private MiniMilvusException OnDamagedBlock(StoredSegment stored, MiniMilvusException found)
+    {
+        foreach (var user in budget.Residents.Select(r => r.Stored).Where(s => s.Record.ManifestPath == stored.Record.ManifestPath))
+        {
+            user.ReportDamage(found);
+        }
+
+        return SegmentStore.Retriable(stored, found);
     }
 
     /// <summary>
@@ -163,7 +178,7 @@ internal sealed class SegmentLoader(
     {
         var cached = residency.IsMapped && !store.IsLocal ? files : [];
         heap += files.Where(f => f.IsMappable && !residency.IsMapped).Sum(f => f.Bytes);
-        var mappings = files.Count(f => f.IsMappable && residency.IsMapped);
+        var mappings = files.Sum(f => f.IsMappable && residency.IsMapped ? MappedPages.MappingsFor(f.Bytes) : 0);
         await budget.ReserveAsync(residency, new Space(heap, cached.Sum(f => f.Bytes), mappings), isPrewarm, ct);
         if ((await Task.WhenAll(cached.Select(f => TryCacheAsync(residency, f, ct)))).Contains(false))
         {

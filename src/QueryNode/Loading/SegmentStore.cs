@@ -41,6 +41,9 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
 
     public static bool IsDamage(MiniMilvusException e) => e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound;
 
+    public static MiniMilvusException Retriable(StoredSegment stored, MiniMilvusException damage) => MiniMilvusException.Unavailable(
+        ErrorReason.CollectionNotFullyLoaded, $"segment {stored.Id} was replaced or is damaged; retry the read: {damage.Message}", damage);
+
     /// <summary>Whether the column is used in place instead of being read to the heap.</summary>
     public static bool IsMappable(SegmentFile file) => !file.IsEmbedded && (file.Bytes >= MappedScalarBytesMin
         || ColumnTypes.KeptAs(file.Type) is DataType.FloatVector or DataType.SparseFloatVector or DataType.BinaryVector);
@@ -84,8 +87,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
         catch (MiniMilvusException e) when (IsDamage(e))
         {
             stored.ReportDamage(e);
-            throw MiniMilvusException.Unavailable(
-                ErrorReason.CollectionNotFullyLoaded, $"segment {stored.Id} was replaced or is damaged; retry the read: {e.Message}", e);
+            throw Retriable(stored, e);
         }
         catch (MiniMilvusException e) when (!SealedBudget.IsShortage(e))
         {
@@ -123,23 +125,26 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     /// <summary>Loads columns as a segment without deletes or indexes. The caller releases it.</summary>
     /// <param name="mappedBytesMin">Smaller files are read to the heap.</param>
     /// <param name="reservation">The segment's reservation. It is disposed with the segment, or if the load fails.</param>
+    /// <param name="onDamage">See <see cref="MappedColumn.OpenAsync"/>.</param>
     public async Task<SealedSegment> LoadColumnsAsync(
         SegmentRecord record, SegmentReader reader, List<SegmentFile> files, int mappedBytesMin, IDisposable reservation,
-        CancellationToken ct)
+        CancellationToken ct, Func<MiniMilvusException, Exception>? onDamage = null)
     {
         var (views, key) = (new ConcurrentQueue<FileView>(), reader.Manifest.PrimaryKey);
         try
         {
             var columns = await Task.WhenAll(files.Select(ReadColumnAsync));
-            var ticks = (Array.Find(columns, c => c.Field == FieldId.Timestamp) as ScalarColumn<long>)?.Values
+            var ticks = (Array.Find(columns, c => c.Scans.Field == FieldId.Timestamp).Points as ScalarColumn<long>)?.Values
                 ?? throw MiniMilvusException.Corrupted($"{reader.Path}: no tick column of type Int64");
             var rows = files.Exists(f => f.Field == key)
-                ? new RowBatch(key, [.. columns.Where(c => c.Field != FieldId.Timestamp)])
+                ? new RowBatch(key, [.. columns.Select(c => c.Scans).Where(c => c.Field != FieldId.Timestamp)])
                 : throw MiniMilvusException.Corrupted($"{reader.Path}: no column of the primary key {key}");
+            var points = new RowBatch(key, [.. columns.Select(c => c.Points).Where(c => c.Field != FieldId.Timestamp)]);
             // The constructor sorts the keys.
-            return await pool.RunAsync(
-                () => new SealedSegment(record.Id, record.Partition, rows, ticks, [.. views], reservation) { RowsUntil = record.RowsUntil },
-                ct);
+            return await pool.RunAsync(() => new SealedSegment(record.Id, record.Partition, rows, ticks, [.. views], reservation, points)
+            {
+                RowsUntil = record.RowsUntil,
+            }, ct);
         }
         catch
         {
@@ -148,16 +153,17 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
             throw;
         }
 
-        async Task<Column> ReadColumnAsync(SegmentFile file)
+        async Task<(Column Scans, Column Points)> ReadColumnAsync(SegmentFile file)
         {
             if (!IsMappable(file) || file.Bytes < mappedBytesMin)
             {
-                return await reader.ReadColumnAsync(file.Field, ct);
+                var column = await reader.ReadColumnAsync(file.Field, ct);
+                return (column, column);
             }
 
-            var (column, view) = await reader.ViewColumnAsync(file.Field, ct);
+            var (scans, points, view) = await MappedColumn.OpenAsync(reader, file, onDamage, ct);
             views.Enqueue(view);
-            return column;
+            return (scans, points);
         }
     }
 

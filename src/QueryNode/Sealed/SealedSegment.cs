@@ -20,12 +20,12 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// </summary>
 internal sealed class SealedSegment : Segment
 {
-    private readonly RowBatch _rows;
+    private readonly RowBatch _rows, _points;
     private readonly ReadOnlyMemory<long> _ticks;
     private readonly SealedKeys _keys;
     private readonly bool _isTickOrdered = true;
     private readonly Timestamp _maxTick;
-    private readonly ConcurrentDictionary<(FieldId, MetricType), ContiguousVectors> _vectors = [];
+    private readonly ConcurrentDictionary<(FieldId, MetricType), MappedVectors> _vectors = [];
     private readonly ConcurrentDictionary<FieldId, LoadedIndex> _indexes = [];
     private readonly IReadOnlyList<FileView> _views;
     private readonly ConcurrentBag<LoadedIndex> _replacedIndexes = [];
@@ -46,15 +46,16 @@ internal sealed class SealedSegment : Segment
 
     /// <param name="views">The files of the columns. The segment takes ownership of them.</param>
     /// <param name="reservation">The space reserved for the segment. It is disposed when the last reference is released.</param>
+    /// <param name="points">The same rows in mappings without read-ahead.</param>
     public SealedSegment(SegmentId id, PartitionId partition, RowBatch rows, ReadOnlyMemory<long> ticks,
-        IReadOnlyList<FileView>? views = null, IDisposable? reservation = null)
+        IReadOnlyList<FileView>? views = null, IDisposable? reservation = null, RowBatch? points = null)
         : base(id, partition)
     {
         _views = views ?? [];
         _viewReferences = new ReferenceCount(DisposeViews);
         _reservation = reservation;
         _references = new ReferenceCount(FreeResources);
-        _rows = rows;
+        (_rows, _points) = (rows, points ?? rows);
         _ticks = ticks;
         var last = 0UL;
         foreach (var tick in ticks.Span)
@@ -64,7 +65,7 @@ internal sealed class SealedSegment : Segment
             _maxTick = Timestamp.Later(_maxTick, new Timestamp(last));
         }
 
-        _keys = new SealedKeys(rows.PrimaryKeyColumn, _isTickOrdered ? default(ReadOnlyMemory<long>?) : ticks);
+        _keys = new SealedKeys(_points.PrimaryKeyColumn, _isTickOrdered ? default(ReadOnlyMemory<long>?) : ticks);
         DataBytes = rows.Bytes + (8L * ticks.Length) + _keys.Bytes;
         MemoryBytes = Math.Max(_keys.Bytes, DataBytes - _views.Where(v => v.IsMapped).Sum(v => (long)v.Bytes.Length));
     }
@@ -76,7 +77,7 @@ internal sealed class SealedSegment : Segment
     {
         (_lender, _views, _reservation, _references) = (lender, [], reservation, new ReferenceCount(FreeResources));
         _viewReferences = new ReferenceCount(DisposeViews);
-        (_rows, _ticks, _keys, _vectors) = (lender._rows, lender._ticks, lender._keys, lender._vectors);
+        (_rows, _points, _ticks, _keys, _vectors) = (lender._rows, lender._points, lender._ticks, lender._keys, lender._vectors);
         (_isTickOrdered, _maxTick, DataBytes) = (lender._isTickOrdered, lender._maxTick, lender.DataBytes);
     }
 
@@ -109,7 +110,8 @@ internal sealed class SealedSegment : Segment
     /// <summary>The bytes of rows and indexes, excluding mapped files and the interim index.</summary>
     public long MemoryBytes { get; private set; }
 
-    public int Mappings => _views.Concat(_indexes.Values.Concat(_replacedIndexes).Select(i => i.View)).Count(v => v?.IsMapped == true);
+    public int Mappings => _views.Concat(_indexes.Values.Concat(_replacedIndexes).Select(i => i.View))
+        .Sum(v => v?.IsMapped == true ? MappedPages.MappingsFor(v.Bytes.Length) : 0);
 
     public override long Bytes => DataBytes + _indexes.Values.Sum(i => i.Bytes);
 
@@ -120,7 +122,7 @@ internal sealed class SealedSegment : Segment
     public SealedKeys Keys => _keys;
 
     /// <summary>The vectors of a field, cached per metric.</summary>
-    public ContiguousVectors? VectorsOf(FieldId field, MetricType metric) =>
+    public VectorSource? VectorsOf(FieldId field, MetricType metric) =>
         _rows.Find(field) is (FloatVectorColumn or NarrowVectorColumn) and var column
             ? _vectors.GetOrAdd((field, metric), static (key, of) => of.Owner.Wrap(of.column, key.Item2), (Owner: _lender ?? this, column))
             : null;
@@ -241,7 +243,7 @@ internal sealed class SealedSegment : Segment
 
     public override Timestamp TickOf(int row) => new((ulong)_ticks.Span[row]);
 
-    public override PrimaryKey KeyOf(int row) => _rows.KeyAt(row);
+    public override PrimaryKey KeyOf(int row) => _points.KeyAt(row);
 
     public override void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
     {
@@ -268,6 +270,8 @@ internal sealed class SealedSegment : Segment
 
     public override RowRun RunOf(int row) => new(_rows.Columns, 0, _rows.Count);
 
+    public override RowRun PointRunOf(int row) => new(_points.Columns, 0, _rows.Count);
+
     public override void AddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to)
     {
         if (VectorsOf(field, metric) is not { } source)
@@ -285,9 +289,9 @@ internal sealed class SealedSegment : Segment
 
     protected override IEnumerable<int> Candidates(Column keys) => _keys.Candidates(keys) ?? base.Candidates(keys);
 
-    private ContiguousVectors Wrap(Column column, MetricType metric)
+    private MappedVectors Wrap(Column column, MetricType metric)
     {
-        var vectors = ContiguousVectors.Of(metric, column);
+        var vectors = new MappedVectors(metric, column, _points.Find(column.Field)!);
         vectors.Signs.Memory = Residency?.Codes;
         return vectors;
     }

@@ -154,7 +154,10 @@ internal sealed class ReadView : ISegmentSource
     public Task<Func<FoundRow, RowRun>> FetchAsync(IReadOnlyList<FoundRow> rows, CancellationToken ct)
     {
         var segments = Segments.ToDictionary(s => s.Id);
-        return Task.FromResult((FoundRow found) => segments[found.Segment].RunOf(found.Row));
+        // A page of an export has neighboring rows, and the next page continues them.
+        var isScan = rows.Count > 64 && rows.DistinctBy(found => (found.Segment, found.Row / 64)).Count() < rows.Count / 4;
+        return Task.FromResult(
+            (FoundRow found) => isScan ? segments[found.Segment].RunOf(found.Row) : segments[found.Segment].PointRunOf(found.Row));
     }
 
     /// <summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Distances;
+using MiniMilvus.Index.Quantized;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Index.Ranking;
 using MiniMilvus.Index.Scan;
@@ -186,9 +187,16 @@ internal sealed class VectorSearch(
     private TopKHeap[] FindNearest(ImmutableArray<SearchTask> slice, int first, int count, long k, ref SearchStats stats)
     {
         var heaps = NewHeaps(slice, count, k);
+        var queues = slice.Length > 1 ? Array.ConvertAll(heaps, _ => new RerankQueue()) : null;
         foreach (var task in slice)
         {
-            Run(task, first, heaps, ref stats);
+            Run(task, first, heaps, ref stats, task.Index is QuantizedGraph ? queues : null);
+        }
+
+        for (var i = 0; i < queues?.Length; i++)
+        {
+            var query = _request.Queries.Span.Slice((first + i) * dimension, dimension);
+            queues[i].Finish(_space, query, SearchFor(heaps[i].K).Farthest, ref heaps[i], ref stats);
         }
 
         return heaps;
@@ -206,7 +214,7 @@ internal sealed class VectorSearch(
         return heaps;
     }
 
-    private void Run(in SearchTask task, int firstQuery, TopKHeap[] heaps, ref SearchStats stats)
+    private void Run(in SearchTask task, int firstQuery, TopKHeap[] heaps, ref SearchStats stats, RerankQueue[]? queues = null)
     {
         ct.ThrowIfCancellationRequested();
         var search = SearchFor(heaps[0].K);
@@ -231,7 +239,8 @@ internal sealed class VectorSearch(
         for (var i = 0; i < heaps.Length; i++)
         {
             ct.ThrowIfCancellationRequested();
-            search = search with { Allowed = task.Allowed, RowLimit = task.Rows, PruneBeyond = heaps[i].Threshold };
+            search = search with { Allowed = task.Allowed, RowLimit = task.Rows, PruneBeyond = heaps[i].Threshold, Reranking = queues?[i] };
+            search.Reranking?.KeyBase = task.KeyBase;
             var found = index.Search(queries.Slice(i * dimension, dimension), search, node.Scratch, results, ref stats);
             foreach (var neighbor in results[..found])
             {

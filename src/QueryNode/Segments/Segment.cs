@@ -76,6 +76,9 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
 
     public abstract RowRun RunOf(int row);
 
+    /// <summary>Like <see cref="RunOf"/>, for a few scattered rows: the disk reads no pages ahead.</summary>
+    public virtual RowRun PointRunOf(int row) => RunOf(row);
+
     /// <summary>The length of a row prefix that contains every row inserted at or before T.</summary>
     public abstract int RowsAt(Timestamp at);
 

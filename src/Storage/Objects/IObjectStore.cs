@@ -24,6 +24,9 @@ public interface IObjectStore
     /// </summary>
     async ValueTask<FileView> ViewAsync(string key, CancellationToken ct) => FileView.Of(await GetAsync(key, ct));
 
+    /// <summary>Maps an object without reading it, so the caller must verify what it uses. Null if the store cannot do that.</summary>
+    internal ValueTask<FileView?> TryMapUnverifiedAsync(string key, CancellationToken ct) => default;
+
     /// <summary>Whether views are mapped files: they take no memory of the process.</summary>
     bool MapsViews => false;
 

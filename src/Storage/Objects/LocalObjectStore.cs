@@ -154,6 +154,20 @@ public sealed class LocalObjectStore : IObjectStore
         }
     }
 
+    async ValueTask<FileView?> IObjectStore.TryMapUnverifiedAsync(string key, CancellationToken ct)
+    {
+        await using var file = await OpenAsync(key, ct) ?? throw ObjectKeys.NotFound(key);
+        try
+        {
+            var footer = await FooterOfAsync(key, file, ct);
+            return MapsViews && MappedPages.CanPopulate ? _views.Add(key, await file.ViewAsync(ct)).Shorten((int)footer.Bytes) : null;
+        }
+        catch (IOException e)
+        {
+            throw DiskErrors.OfRead(e, $"view of object '{key}'", _disk.IsRemote);
+        }
+    }
+
     public async ValueTask<ReadOnlyMemory<byte>> GetRangeAsync(string key, long offset, long bytes, CancellationToken ct)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);

@@ -30,6 +30,9 @@ public sealed class RetryingObjectStore(IObjectStore store, Retry retry) : IObje
     public ValueTask<FileView> ViewAsync(string key, CancellationToken ct) =>
         retry.RunAsync($"get {key}", token => store.ViewAsync(key, token), ct);
 
+    ValueTask<FileView?> IObjectStore.TryMapUnverifiedAsync(string key, CancellationToken ct) =>
+        retry.RunAsync($"get {key}", token => store.TryMapUnverifiedAsync(key, token), ct);
+
     public ValueTask<ReadOnlyMemory<byte>> GetRangeAsync(string key, long offset, long bytes, CancellationToken ct) =>
         retry.RunAsync($"get {key}", token => store.GetRangeAsync(key, offset, bytes, token), ct);
 

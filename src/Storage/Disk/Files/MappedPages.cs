@@ -1,18 +1,26 @@
 using System.Buffers;
 using System.IO.MemoryMappedFiles;
+using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using static MiniMilvus.Storage.Disk.NativeMethods;
 
 namespace MiniMilvus.Storage.Disk;
 
 /// <summary>A memory-mapped file. It holds no descriptor. The file may be deleted while it is mapped, but must not shrink.</summary>
 internal sealed unsafe class MappedPages : MemoryManager<byte>
 {
+    /// <summary>A smaller file is mapped only once, because reading ahead in it wastes little.</summary>
+    private const int PointReadBytesMin = 256 << 10;
+
+    private const int AdviceRandom = 1, AdvicePopulateRead = 22;
+
     /// <summary>The limit is the kernel's and applies to the process, so this count does too.</summary>
     private static int s_count;
 
     private readonly MemoryMappedViewAccessor _view;
     private readonly byte* _start;
     private readonly int _length;
+    private MappedPages? _forPointReads;
     private volatile bool _isDisposed;
 
     /// <param name="countMax">Replaces <see cref="CountMax"/>.</param>
@@ -33,6 +41,51 @@ internal sealed unsafe class MappedPages : MemoryManager<byte>
 
     /// <summary>Three quarters of what Linux allows. The runtime needs the rest, and aborts if it cannot map memory.</summary>
     public static int CountMax { get; } = KernelLimit() / 4 * 3;
+
+    /// <summary>Whether <see cref="TryPopulate"/> works, which needs Linux 5.14.</summary>
+    public static bool CanPopulate { get; } = OperatingSystem.IsLinux() && Advise(0, 0, AdvicePopulateRead) == 0;
+
+    /// <summary>
+    /// Advice applies to a whole mapping, but scans need read-ahead and point reads must avoid it. A large file is therefore mapped twice.
+    /// Both mappings share the page cache.
+    /// </summary>
+    public static MappedPages Of(SafeFileHandle file, int length)
+    {
+        var pages = new MappedPages(file, length);
+        try
+        {
+            if (MappingsFor(length) > 1)
+            {
+                pages._forPointReads = new MappedPages(file, length);
+                _ = Advise((nint)pages._forPointReads._start, (nuint)length, AdviceRandom); // Only a hint.
+            }
+
+            return pages;
+        }
+        catch
+        {
+            pages.Dispose(true);
+            throw;
+        }
+    }
+
+    public static int MappingsFor(long bytes) => bytes >= PointReadBytesMin && !OperatingSystem.IsWindows() ? 2 : 1;
+
+    /// <summary>The same bytes without read-ahead, or null if they have no second mapping.</summary>
+    public static ReadOnlyMemory<byte>? ForPointReads(ReadOnlyMemory<byte> bytes) =>
+        MemoryMarshal.TryGetMemoryManager(bytes, out MappedPages? pages, out var start, out var length)
+            ? pages._forPointReads?.Memory.Slice(start, length)
+            : null;
+
+    /// <summary>Faults the pages in. Returns false for a bad sector or a truncated file, where an access would be fatal.</summary>
+    public static bool TryPopulate(ReadOnlySpan<byte> bytes)
+    {
+        fixed (byte* start = bytes)
+        {
+            var inPage = (nint)start % Environment.SystemPageSize;
+            return bytes.IsEmpty || Advise((nint)start - inPage, (nuint)(inPage + bytes.Length), AdvicePopulateRead) == 0;
+        }
+    }
 
     public override Span<byte> GetSpan()
     {
@@ -56,6 +109,7 @@ internal sealed unsafe class MappedPages : MemoryManager<byte>
         if (disposing && !Interlocked.Exchange(ref _isDisposed, true))
         {
             _view.Dispose();
+            _forPointReads?.Dispose(true);
             Interlocked.Decrement(ref s_count);
         }
     }

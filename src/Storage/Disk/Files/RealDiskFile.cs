@@ -119,7 +119,7 @@ internal sealed class RealDiskFile(OpenFiles files, OpenFiles.Entry entry, strin
         var length = checked((int)Length);
         if (length > 0 && maps)
         {
-            return With(false, static (handle, length) => FileView.Of(new MappedPages(handle, length), isMapped: true), length);
+            return With(false, static (handle, length) => FileView.Of(MappedPages.Of(handle, length), isMapped: true), length);
         }
 
         var bytes = new byte[length];
