@@ -28,7 +28,8 @@ internal static partial class PdfContents
             .ToDictionary(page => page.Key, page => LettersOf(string.Concat(page.Select(l => l.Text))));
         var headings = lines.Where((line, i) => entries[i] is null && isHeading(line)).Select(l => LettersOf(l.Text)).ToHashSet();
         var removed = new HashSet<int>();
-        foreach (var run in Runs(entries.OfType<Entry>()).Where(r => r.Count >= EntriesMin))
+        var runs = entries.OfType<Entry>().GroupWhile((run, next) => next.Index - run[^1].Index <= LinesBetweenMax + 1);
+        foreach (var run in runs.Where(r => r.Count >= EntriesMin))
         {
             // Printed page numbers differ from positions in the file by the length of the front matter.
             var sample = run.Where((_, i) => i % ((run.Count / EntriesSampled) + 1) == 0).ToList();
@@ -63,21 +64,6 @@ internal static partial class PdfContents
         var title = LettersOf(match.Groups["title"].Value);
         var number = int.TryParse(match.Groups["page"].ValueSpan, CultureInfo.InvariantCulture, out var page) ? page : (int?)null;
         return new Entry(index, title, number, match.Groups["leader"].Success);
-    }
-
-    private static IEnumerable<List<Entry>> Runs(IEnumerable<Entry> entries)
-    {
-        var run = new List<Entry>();
-        foreach (var entry in entries)
-        {
-            if (run.Count > 0 && entry.Index - run[^1].Index > LinesBetweenMax + 1)
-            {
-                yield return run;
-                run = [];
-            }
-            run.Add(entry);
-        }
-        yield return run;
     }
 
     private static string LettersOf(string text) => string.Concat(TidyText.Clean(text).Where(char.IsLetter).Select(Letters.Fold));

@@ -12,12 +12,12 @@ internal static partial class PdfDecoration
     /// <param name="pages">The lines of each page, from top to bottom.</param>
     public static List<PdfLine> Without(List<List<PdfLine>> pages, double bodySize)
     {
-        var heads = PdfRunningHeads.Find(pages, bodySize);
+        var heads = PdfRunningHeads.Find(pages.ConvertAll(p => p.FindAll(l => l.Angle == 0)), bodySize);
         var repeated = pages.Count < 3 ? [] : pages
-            .SelectMany(p => p.Take(Edge).Concat(p.TakeLast(Edge)).SelectMany(Shapes).Distinct())
+            .SelectMany(p => p.GroupBy(l => l.Angle).SelectMany(g => g.Take(Edge).Concat(g.TakeLast(Edge))).SelectMany(Shapes).Distinct())
             .GroupBy(s => s).Where(g => g.Count() * 2 > pages.Count).Select(g => g.Key).ToHashSet(StringComparer.Ordinal);
         var seen = new HashSet<string>(StringComparer.Ordinal);
-        return [.. pages.SelectMany(page => page.Where((line, i) =>
+        return [.. pages.SelectMany(p => p.GroupWhile((run, l) => l.Angle == run[0].Angle)).SelectMany(page => page.Where((line, i) =>
             (i >= Edge && i < page.Count - Edge) || !IsDecoration(line, isAboveRow: i + 1 < page.Count && page[i + 1].Cells.Count > 1)))];
 
         bool IsDecoration(PdfLine line, bool isAboveRow) =>

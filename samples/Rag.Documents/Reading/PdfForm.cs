@@ -43,8 +43,8 @@ internal sealed class PdfForm(PdfDocument pdf)
     /// <summary>The nearest text to the left of an annotation, if it ends with a colon.</summary>
     private string? PrintedLabel(DictionaryToken annotation, List<PdfLine> lines) =>
         Items(Get(annotation, "Rect")).OfType<NumericToken>().Select(n => n.Double).ToList() is [var left, var bottom, _, var top]
-        && lines.SelectMany(l => l.Cells).Where(c => c.Baseline >= bottom && c.Baseline < top && c.Left < left).MaxBy(c => c.Left)
-            ?.Text.TrimEnd('_', '.', ' ') is [.., ':'] label ? label : null;
+        && lines.SelectMany(l => l.Cells).Where(c => c.Baseline >= bottom && c.Baseline < top && c.Left >= 0 && c.Left < left)
+            .MaxBy(c => c.Left)?.Text.TrimEnd('_', '.', ' ') is [.., ':'] label ? label : null;
 
     private IToken? Inherited(DictionaryToken field, string key, int parentsMax = ParentsMax) =>
         Get(field, key) ?? (parentsMax > 0 && Get(field, "Parent") is DictionaryToken up ? Inherited(up, key, parentsMax - 1) : null);

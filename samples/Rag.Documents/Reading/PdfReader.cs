@@ -32,12 +32,10 @@ internal static partial class PdfReader
             AddValuesBefore(int.MaxValue);
             return document.IsEmpty ? throw new UnreadableFileException("a PDF without text: perhaps scanned pages") : document.Build();
         }
-        var bodySize = BodySize([.. pages.SelectMany(PdfColumns.InOrder)]);
+        var bodySize = BodySize([.. pages.SelectMany(PdfReadingOrder.Of)]);
         var lines = PdfContents.Without(
-            [.. PdfDecoration.Without(pages, bodySize).GroupBy(l => l.Page).SelectMany(page => PdfColumns.InOrder([.. page]))],
-            isHeading: line => HeadingLevel(line, bodySize) > 0);
+            [.. PdfReadingOrder.Of(PdfDecoration.Without(pages, bodySize))], isHeading: line => HeadingLevel(line, bodySize) > 0);
         var joiner = new PdfLineJoiner(lines);
-        var right = lines.Select(l => l.Right).DefaultIfEmpty().Max();
         var at = 0;
         while (at < lines.Count)
         {
@@ -48,11 +46,7 @@ internal static partial class PdfReader
                 at = table.Next;
                 continue;
             }
-            var next = at + 1;
-            while (next < lines.Count && GoesOn(lines, next, right, bodySize) && PdfTable.LengthAt(lines, next) == 0)
-            {
-                next++;
-            }
+            var next = EndOfParagraph(lines, at, bodySize);
             AddParagraph(document, lines[at..next], joiner, HeadingLevel(lines[at], bodySize));
             at = next;
         }
@@ -105,6 +99,7 @@ internal static partial class PdfReader
 
     private static int HeadingLevel(PdfLine line, double bodySize) => (line.Size / bodySize) switch
     {
+        _ when line.Angle != 0 => 0,
         > 1.6 => 1,
         > 1.3 => 2,
         > HeadingSize => 3,
@@ -133,7 +128,35 @@ internal static partial class PdfReader
         document.Add(kind, text, level, page);
     }
 
-    private static bool GoesOn(List<PdfLine> lines, int at, double right, double bodySize)
+    /// <summary>Footnotes, figures and stamps that interrupt a sentence at the end of a column are moved behind the paragraph.</summary>
+    private static int EndOfParagraph(List<PdfLine> lines, int first, double bodySize)
+    {
+        var (next, asides) = (first + 1, new List<PdfLine>());
+        for (; next < lines.Count; next++)
+        {
+            var above = lines[next - 1];
+            var aside = lines.Skip(next).TakeWhile(l => l.Page <= above.Page + 1 && Math.Abs(above.Size - bodySize) <= 0.5
+                && (l.Angle != 0 || l.Size < above.Size - 0.5 || (l.Cells is [{ Words: 1 }] && !l.Text.Any(char.IsLetter)))).ToList();
+            if (aside.Count > 0 && lines.ElementAtOrDefault(next + aside.Count) is { Cells.Count: 1 } rest && IsJustified(lines, next - 1)
+                && (aside[0].Angle != 0 || Math.Abs(above.Baseline - aside[0].Baseline) > 1.4 * above.Size)
+                && (rest.Page > above.Page || rest.Baseline > above.Baseline) && IsUnfinished(above)
+                && (char.IsLower(rest.Text[0]) || aside.TrueForAll(l => l.Angle != 0)))
+            {
+                asides.AddRange(aside);
+                lines.RemoveRange(next, aside.Count);
+            }
+            if (lines[next].Angle != above.Angle || !GoesOn(lines, next, bodySize) || PdfTable.LengthAt(lines, next) > 0)
+            {
+                break;
+            }
+        }
+        lines.InsertRange(next, asides);
+        return next;
+    }
+
+    private static bool IsUnfinished(PdfLine line) => !".!?:。".Contains(line.Text[^1], StringComparison.Ordinal);
+
+    private static bool GoesOn(List<PdfLine> lines, int at, double bodySize)
     {
         var (above, below) = (lines[at - 1], lines[at]);
         var isLarge = Math.Min(above.Size, below.Size) > HeadingSize * bodySize;
@@ -148,10 +171,9 @@ internal static partial class PdfReader
         if (above.Page != below.Page || below.Baseline > above.Baseline)
         {
             // Only an unfinished sentence continues on the next page or column.
-            return !".!?:。".Contains(above.Text[^1], StringComparison.Ordinal)
-                && (char.IsLower(below.Text[0]) || IsJustified(lines, at - 1));
+            return IsUnfinished(above) && (char.IsLower(below.Text[0]) || IsJustified(lines, at - 1));
         }
-        var end = above.ColumnRight ?? right;
+        var end = above.ColumnRight;
         var isShort = !IsJustified(lines, at - 1) && (above.Right < end - (0.25 * (end - above.Left)) || (!isLarge && HadRoom(lines, at)));
         return above.Baseline - below.Baseline < ParagraphGap * above.Size && !(isShort && !char.IsLower(below.Text[0]));
     }

@@ -39,7 +39,7 @@ internal sealed class PdfRowSpacing
     public static bool IsBeside(IReadOnlyList<PdfLine> lines, int at) =>
         at > 0 && at < lines.Count && lines[at].Page == lines[at - 1].Page
         && lines[at - 1].Baseline - lines[at].Baseline is > 0 and var gap && gap < BesideMax * lines[at].Size
-        && !lines[at].Cells.Any(c => lines[at - 1].Cells.Any(a => a.Left < c.Right && a.Right > c.Left));
+        && !lines[at].Cells.Any(c => lines[at - 1].Cells.Any(c.Overlaps));
 
     /// <summary>Whether a line has nothing but more of the row that the line above it belongs to.</summary>
     public bool IsSameRow(int at) =>

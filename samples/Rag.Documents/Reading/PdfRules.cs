@@ -1,10 +1,11 @@
 using UglyToad.PdfPig.Content;
 using UglyToad.PdfPig.Core;
+using UglyToad.PdfPig.Geometry;
 
 namespace MiniMilvus.Rag.Reading;
 
 /// <summary>Vertical lines that are drawn on a PDF page: they hold a table's cells apart, however near their words stand.</summary>
-internal sealed class PdfRules(Page page)
+internal sealed class PdfRules(Page page, int angle)
 {
     private const double WidthMax = 2;
 
@@ -15,6 +16,7 @@ internal sealed class PdfRules(Page page)
     [
         .. page.Paths.Where(path => path.IsFilled || path.IsStroked)
             .SelectMany(path => path.Select(part => part.GetBoundingRectangle()).OfType<PdfRectangle>()
+                .Select(r => TransformationMatrix.GetRotationMatrix(-angle).Transform(r).Normalise())
                 .SelectMany(r => Sides(r, path.IsStroked).Select(x => (x, r.Bottom, r.Top))))
             .GroupBy(r => Math.Round(r.x)).Where(g => g.Sum(r => r.Top - r.Bottom) >= HeightMin).SelectMany(g => g),
     ];
