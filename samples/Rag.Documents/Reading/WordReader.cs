@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using DocumentFormat.OpenXml;
 using DocumentFormat.OpenXml.Packaging;
 using W = DocumentFormat.OpenXml.Wordprocessing;
@@ -16,6 +15,7 @@ internal static class WordReader
         using var word = WordprocessingDocument.Open(ZipPackage.Open(name, bytes), isEditable: false);
         var body = word.MainDocumentPart?.Document?.Body ?? throw new UnreadableFileException("damaged: a Word file without a body");
         var document = new DocumentBuilder(name);
+        WordNumbering.Annotate(word.MainDocumentPart, body);
         new Walk(document, word.MainDocumentPart, body.Descendants<W.LastRenderedPageBreak>().Any()).Visit(body);
         document.SetTitle(word.PackageProperties.Title);
         return document.Build();
@@ -94,26 +94,14 @@ internal static class WordReader
 
         private static string Text(W.TableCell cell) => string.Join(' ', cell.Descendants<W.Paragraph>().Select(Text));
 
-        private static string Text(W.Paragraph paragraph)
-        {
-            var text = new StringBuilder();
-            foreach (var element in paragraph.Descendants().Where(e => e.Ancestors<W.Paragraph>().First() == paragraph))
+        private static string Text(W.Paragraph paragraph) => paragraph.Annotation<string>() + string.Concat(
+            paragraph.Descendants().Where(e => e.Ancestors<W.Paragraph>().First() == paragraph).Select(element => element switch
             {
-                switch (element)
-                {
-                    case W.Text run:
-                        text.Append(run.Text);
-                        break;
-                    case W.TabChar or W.CarriageReturn or W.Break:
-                        text.Append(' ');
-                        break;
-                    case W.NoBreakHyphen:
-                        text.Append('-');
-                        break;
-                }
-            }
-            return text.ToString();
-        }
+                W.Text run => run.Text,
+                W.TabChar or W.CarriageReturn or W.Break => " ",
+                W.NoBreakHyphen => "-",
+                _ => "",
+            }));
 
         /// <summary>The first row names the columns where it is marked so, or is bold and the next is not.</summary>
         private static TableShape ShapeOf(W.Table table) =>
