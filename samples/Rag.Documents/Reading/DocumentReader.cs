@@ -6,7 +6,7 @@ namespace MiniMilvus.Rag.Reading;
 public static class DocumentReader
 {
     /// <summary>Part of every file's hash, so that incrementing it makes existing stores read their files again.</summary>
-    public const int Version = 13;
+    public const int Version = 14;
 
     public const long BytesMax = 100 * 1024 * 1024;
     public const string WithoutText = "without text";
@@ -58,6 +58,9 @@ public static class DocumentReader
         return extension switch
         {
             _ when extension == ".PDF" || bytes.AsSpan().TrimStart(" \r\n"u8).StartsWith("%PDF-"u8) => PdfReader.Read(name, bytes),
+            _ when bytes.AsSpan().StartsWith(@"{\rtf"u8) => throw new UnreadableFileException("an RTF file: save it as .docx"),
+            ".ODT" or ".ODS" or ".ODP" when isZip => throw new UnreadableFileException(
+                $"an OpenDocument file: save it as {extension switch { ".ODS" => ".xlsx", ".ODP" => ".pptx", _ => ".docx" }}"),
             ".EML" => MailReader.Read(name, bytes),
             ".DOCX" or ".DOCM" => WordReader.Read(name, bytes),
             ".XLSX" or ".XLSM" => ExcelReader.Read(name, bytes),

@@ -104,6 +104,7 @@ internal static class ZipPackage
 
     public static UnreadableFileException OldOfficeFile(string name) => new(Path.GetExtension(name).ToUpperInvariant() switch
     {
+        ".MSG" => "an Outlook message: save it as .eml",
         ['.', 'X', ..] => "an old Office file: save it as .xlsx",
         ['.', 'P', ..] => "an old Office file: save it as .pptx",
         _ => "an old Office file: save it as .docx",

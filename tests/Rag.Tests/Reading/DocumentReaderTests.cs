@@ -404,6 +404,9 @@ public sealed class DocumentReaderTests
         Assert.StartsWith("damaged: ", Refusal("a.pdf", Samples.Pdf()[..400]), StringComparison.Ordinal);
         Assert.StartsWith("damaged: ", Refusal("a.docx", Samples.Word()[..400]), StringComparison.Ordinal);
         Assert.Equal("an old Office file: save it as .docx", Refusal("a.doc", [0xD0, 0xCF, 0x11, 0xE0, 0, 0]));
+        Assert.Equal("an Outlook message: save it as .eml", Refusal("a.msg", [0xD0, 0xCF, 0x11, 0xE0, 0, 0]));
+        Assert.Equal("an RTF file: save it as .docx", Refusal("a.doc", @"{\rtf1 Rent}"u8.ToArray()));
+        Assert.Equal("an OpenDocument file: save it as .docx", Refusal("a.odt", "PK\u0003\u0004zip"u8.ToArray()));
         Assert.Equal("an archive, not a text file", Refusal("a.txt", "PK\u0003\u0004zip"u8.ToArray()));
     }
 
