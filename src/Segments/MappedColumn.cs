@@ -12,6 +12,8 @@ internal sealed record MappedColumn(Column ForScans, Column ForPointReads, FileV
     /// <summary>A smaller file is verified when it is opened, which takes about as long as a few page faults.</summary>
     private const int DeferredBytesMin = 4 << 20;
 
+    private const int DimAt = ColumnFile.HeaderBytes + 16;
+
     /// <param name="onDamage">
     /// If given, a large column is verified block by block as it is used (Q19). A read of a damaged block throws what this returns.
     /// </param>
@@ -44,7 +46,7 @@ internal sealed record MappedColumn(Column ForScans, Column ForPointReads, FileV
             Populate(file, bytes, new(file.Bytes - SealedFile.FooterBytes, SealedFile.FooterBytes));
             var column = reader.Decode(file, bytes, file.Checksum);
             column.VerifyOnUse(new(isVerified, row => Verify(file, bytes, table.BlockOf(row), onDamage!)));
-            return column.EncodedDim == table.Dim && column.Valid is null
+            return BitConverter.ToInt32(bytes.Span[DimAt..]) == table.Dim && column.Valid is null
                 ? column
                 : throw MiniMilvusException.Corrupted($"{file.Path}: the header does not match the block table");
         }

@@ -9,6 +9,9 @@ public sealed class EvictionOrderTests
     private const int Shards = 9, LargeRows = 20_000, HandedOff = 6003, Stopped = 6009;
     private static readonly QueryNodeOptions s_lazy = new() { ShardsKeptOpen = 0 };
 
+    /// <summary>The large segment's files that are mapped twice.</summary>
+    private static readonly int s_secondMappings = OperatingSystem.IsWindows() ? 0 : 2;
+
     [Theory]
     [InlineData("shards")]
     [InlineData("mappings")]
@@ -18,7 +21,7 @@ public sealed class EvictionOrderTests
         await using var world = await StartAsync(space switch
         {
             "shards" => s_lazy with { IdleShardsMax = 3 },
-            "mappings" => s_lazy with { MappingsMax = 7 },
+            "mappings" => s_lazy with { MappingsMax = 7 + s_secondMappings },
             _ => s_lazy with { SealedBytesMax = 330_000 },
         });
         for (var shard = 0; shard < Shards; shard++)
@@ -34,7 +37,7 @@ public sealed class EvictionOrderTests
     [Fact]
     public async Task Large_segment_gives_way_to_a_small_one_only_after_a_long_pause()
     {
-        await using var world = await StartAsync(s_lazy with { MappingsMax = 5 });
+        await using var world = await StartAsync(s_lazy with { MappingsMax = 5 + s_secondMappings });
         await ReadAsync(world, 0);
 
         world.Time.Advance(TimeSpan.FromMinutes(3));
