@@ -21,7 +21,7 @@ public sealed record DataNodeOptions
     /// </summary>
     public long BufferBytesMax { get; init; } = 512L << 20;
 
-    /// <summary>When the buffers hold this many bytes, seals are requested for the largest growing segments.</summary>
+    /// <summary>When growing segments and deletes buffer this many bytes, seals are requested for the largest segments.</summary>
     public long SealPressureBytes { get; init; } = 256L << 20;
 
     /// <summary>Under memory pressure, seals that free this much are not rate limited.</summary>

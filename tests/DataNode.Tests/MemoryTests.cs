@@ -89,6 +89,41 @@ public sealed class MemoryTests
         Assert.All(segments, s => Assert.Equal(400, world.View.Current.FindSegment(new CollectionId(10), s)!.Rows));
     }
 
+    [Fact]
+    public async Task Running_flush_of_a_full_segment_does_not_seal_its_successor()
+    {
+        await using var world = new World();
+        var (seals, uploads) = (0, 0);
+        world.OnSeal = (_, _) =>
+        {
+            Interlocked.Increment(ref seals);
+            return default;
+        };
+        world.Options = world.Options with { SealPressureBytes = 15 * MessageBytes };
+        var shard = await world.CreateCollectionAsync(10);
+        await using var node = world.Start();
+        var bothUpload = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Life.Hold = async what =>
+        {
+            if (what.StartsWith("put", StringComparison.Ordinal))
+            {
+                _ = Interlocked.Increment(ref uploads) == 2 && bothUpload.TrySetResult();
+                await bothUpload.Task;
+            }
+        };
+        foreach (var keys in Enumerable.Range(0, 200).Select(key => (long)key).Chunk(100))
+        {
+            var segment = await world.CreateSegmentAsync(shard);
+            world.Log.Append(shard, World.Insert(shard, segment, keys));
+            world.Log.Append(shard, World.Flush(shard, segment));
+        }
+
+        await world.ManualFlushAsync(shard);
+
+        Assert.True(node.Role.BufferedBytesPeak >= world.Options.SealPressureBytes);
+        Assert.Equal(0, seals);
+    }
+
     /// <summary>Found by the simulation (seed 947).</summary>
     [Theory, InlineData(true), InlineData(false)]
     public async Task Evicted_rows_of_a_dropped_collection_or_partition_are_not_missed(bool isCollection)

@@ -290,8 +290,15 @@ internal sealed class ChannelWorker
             return;
         }
 
-        // The largest segments that together hold half of the rows: one during a bulk load, and many if all collections are small.
+        // Running flushes will free their buffers. Counting those would seal the successor of every full segment after its first rows.
         _lastPressureScanAt = now;
+        var flushing = _shards.All.SelectMany(s => s.Segments.Values).Where(b => b.IsSealed).Sum(b => b.Bytes);
+        if (_context.Budget.Used - flushing < _context.Options.SealPressureBytes)
+        {
+            return;
+        }
+
+        // The largest segments that together hold half of the rows: one during a bulk load, and many if all collections are small.
         var growing = _shards.All.SelectMany(s => s.Segments.Values, (shard, buffer) => (Shard: shard, Buffer: buffer))
             .Where(g => !g.Buffer.IsSealed && g.Buffer.Bytes > 0).OrderByDescending(g => g.Buffer.Bytes).ToList();
         var total = growing.Sum(g => g.Buffer.Bytes);
