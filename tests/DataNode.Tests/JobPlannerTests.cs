@@ -64,6 +64,21 @@ public sealed class JobPlannerTests
         Assert.Equal("compact 2", Describe(Shard(output with { MustErase = true }) with { IsLoaded = true }));
     }
 
+    [Theory]
+    [InlineData(3, "compact 1 2 3 in 60 s, index 1, index 2, index 3")]
+    [InlineData(5, "compact 1 2 3 4, index 5")]
+    public void Merge_that_fills_a_segment_starts_at_once_and_its_inputs_are_not_indexed(int count, string expected) => Assert.Equal(
+        expected, Describe(Shard([.. Enumerable.Range(1, count).Select(id => Segment(id, 260_000) with { MissingIndexes = [Hnsw] })])));
+
+    [Fact]
+    public void Output_gets_its_postings_before_the_graph_that_triggers_its_handoff()
+    {
+        var postings = Hnsw with { Id = 10 };
+        var output = new SegmentCounts(Segment(2, 1000).Record with { CompactedFrom = [new(7)] }) { MissingIndexes = [Hnsw, postings] };
+        var jobs = JobPlanner.Plan(Shard(output) with { IsLoaded = true, IsInverted = postings.Equals }, new(), wasteMin: 1);
+        Assert.Equal([postings, Hnsw], jobs.OrderByDescending(job => job.Priority).Select(job => ((Job.BuildIndex)job).Index));
+    }
+
     private static ShardCounts Shard(params SegmentCounts[] segments) =>
         new([.. segments], Now) { LastDeleteAt = Now, Retention = TimeSpan.FromSeconds(10) };
 

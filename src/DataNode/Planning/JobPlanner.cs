@@ -39,11 +39,11 @@ internal static class JobPlanner
             jobs.AddRange(Group(inputs, purged.ContainsKey).Where(p => p.Inputs.Any(s => purged.ContainsKey(s.Id)))
                 .Select(plan => Compact(plan, purgeAt)));
 
-            // Merge, one interval after there were enough inputs, so that a series of flushes is merged once.
+            // Merge.
             inputs = partition.Where(s => shard.IsAutomatic && PurgeTime(s) == Timestamp.Max && !IsDying(s));
             jobs.AddRange(Group(inputs, _ => false).Where(plan => !plan.Inputs.All(s => s.IsSmall)
                 || plan.Inputs.Length >= Math.Min(SmallInputsMin, options.SegmentsMax))
-                .Select(plan => Compact(plan, plan.Inputs.Select(s => s.MaxTick).Order().Take(options.SegmentsMin).Last().Plus(delay))));
+                .Select(plan => Compact(plan, MergeTime(plan))));
         }
 
         // Index, except for segments that are about to be replaced.
@@ -53,9 +53,16 @@ internal static class JobPlanner
             .SelectMany(s => s.MissingIndexes, (s, index) => new Job.BuildIndex(s.Record, index)
             {
                 DueAt = IsDying(s) && !HoldsInputs(s) ? s.WornAt.Plus(3 * shard.Retention) : Timestamp.Zero,
-                Priority = HoldsInputs(s) ? 1 : 0,
+                // The graph triggers the handoff, at which query nodes build any missing inverted index a second time.
+                Priority = !HoldsInputs(s) ? 0 : shard.IsInverted(index) ? 2 : 1,
             }));
         return jobs;
+
+        // One interval after there were enough inputs, so that a series of flushes is merged once. If the output is already full, waiting
+        // would only build index files for the inputs.
+        Timestamp MergeTime(PlannedCompaction plan) => IsFull(plan, options)
+            ? Timestamp.Zero
+            : plan.Inputs.Select(s => s.MaxTick).Order().Take(options.SegmentsMin).Last().Plus(delay);
 
         Timestamp PurgeTime(SegmentCounts s) =>
             s.MustErase ? Timestamp.Zero
@@ -79,6 +86,11 @@ internal static class JobPlanner
         Job Compact(PlannedCompaction plan, Timestamp dueAt) =>
             new Job.Compact(plan) { DueAt = dueAt, Priority = plan.Inputs.Select(s => candidates[s.Id]).Sum(s => s.BytesOf(s.Purgeable)) };
     }
+
+    /// <summary>Whether the output has no space for another segment like its smallest input.</summary>
+    private static bool IsFull(PlannedCompaction plan, CompactionOptions options) =>
+        plan.Inputs.Sum(s => s.Bytes) + plan.Inputs.Min(s => s.Bytes) > options.SegmentBytesMax
+        || plan.Inputs.Sum(s => s.Rows) + plan.Inputs.Min(s => s.Rows) > options.SegmentRowsMax;
 
     /// <summary>Otherwise the output would soon need a purge of its own. A segment without live rows is never worth copying.</summary>
     private static bool CopiesFewDeadRows(SegmentCounts s) => s.Retained <= (s.Live == 0 ? 0 : Math.Max(s.Live / 2, s.Rows / 8));

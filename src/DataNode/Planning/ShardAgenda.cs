@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Deletes;
@@ -68,6 +69,7 @@ internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProv
             Retention = retention,
             LastDeleteAt = view.Files.Select(f => f.MaxTick).Append(lease.LastDeletes.GetValueOrDefault(view.Channel)).Max(),
             HomeOf = CompactionPlanner.HomesOf(collection, compaction, view.Horizon.Plus(retention), view.Horizon),
+            IsInverted = index => collection.Schema.Find(index.Field) is { Type: DataType.SparseFloatVector } or { IsMatched: true },
         };
         List<Job> jobs =
         [

@@ -15,6 +15,8 @@ internal sealed record ShardCounts(ImmutableArray<SegmentCounts> Segments, Times
     public Timestamp LastDeleteAt { get; init; }
     /// <summary>Maps an imported part to the partition that it may join.</summary>
     public Func<PartitionId, PartitionId> HomeOf { get; init; } = partition => partition;
+    /// <summary>Whether an index holds the postings of sparse vectors or text.</summary>
+    public Func<IndexRecord, bool> IsInverted { get; init; } = _ => false;
 }
 
 /// <summary>The rows of a flushed segment: Rows = Live + Retained + Purgeable.</summary>
