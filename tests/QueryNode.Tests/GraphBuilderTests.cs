@@ -79,6 +79,21 @@ public sealed class GraphBuilderTests
     }
 
     [Fact]
+    public void Interim_index_returns_the_reservation_for_its_rows_once_they_have_moved()
+    {
+        var (segment, quota) = (NewSegment(100), new MemoryQuota(long.MaxValue));
+        var interim = segment.Interim = new InterimIndex(segment, [World.Vector], new QueryNodeMetrics(), quota.Charge(1 << 20));
+        segment.Retire();
+
+        interim.MoveRowsTo(World.Rows([.. Enumerable.Range(0, 100).Select(i => (long)i)]), () => { });
+        interim.ChargeGraphs();
+
+        Assert.InRange(quota.Used, 100 * 200, 100 * 2000);
+        interim.End();
+        Assert.Equal(0, quota.Used);
+    }
+
+    [Fact]
     public async Task Rows_inserted_during_a_graph_step_are_linked_without_another_insert()
     {
         var (builder, pool, segment, stop, building) = Start(workers: 2, rows: 64);

@@ -16,11 +16,15 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// </summary>
 /// <param name="fields">The fields whose index is not loaded yet.</param>
 /// <param name="memory">
-/// The reservation for rows and graphs. It is not reduced when <see cref="MoveRowsTo"/> frees the rows, because the graphs may still grow.
+/// The reservation for rows and graphs. When <see cref="MoveRowsTo"/> frees the rows, it keeps only what the graphs may still need.
 /// </param>
 internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldId> fields, QueryNodeMetrics metrics, Reservation memory)
 {
+    /// <summary>A generous estimate of a row's links and keys. Its codes take less than 1.5 bytes per dimension.</summary>
+    private const int OverheadBytesPerRow = 512;
+
     private readonly Lock _gate = new();
+    private volatile bool _hasMovedRows;
 
     /// <summary>Null after <see cref="End"/>, or if the growing form had already been freed.</summary>
     private ReferenceCount? _pin = growing.TryPin();
@@ -81,11 +85,14 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
 
             growing.MoveTo(flushed, release);
             _pin = growing.Renew(_pin);
+            _hasMovedRows = true;
+            var completeBytes = growing.Rows * growing.Vectors.Sum(v => OverheadBytesPerRow + (3L * v.Space.Dimension / 2));
+            memory.Resize(Math.Min(memory.Bytes, Math.Max(completeBytes, growing.GraphBytes)));
         }
     }
 
     /// <summary>Charges for graph growth: rows that were unindexed at the flush are still being inserted.</summary>
-    public void ChargeGraphs() => memory.Resize(Math.Max(memory.Bytes, growing.Bytes + growing.GraphBytes));
+    public void ChargeGraphs() => memory.Resize(Math.Max(memory.Bytes, (_hasMovedRows ? 0 : growing.Bytes) + growing.GraphBytes));
 
     /// <summary>Retires the interim index. New searches no longer use it.</summary>
     public void End()
