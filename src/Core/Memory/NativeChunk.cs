@@ -27,6 +27,9 @@ internal sealed unsafe class NativeChunk<T>(int length, bool reserveOnly = false
     /// <summary>Makes a range of a reserved chunk usable. Neither the calls nor their ranges may overlap.</summary>
     public void Commit(long start, long count) => _pages.Commit(start * sizeof(T), count * sizeof(T));
 
+    /// <summary>Speeds up random access on Linux. A first write may then allocate a huge page, but never uncommitted memory.</summary>
+    public void PreferHugePages() => _pages.PreferHugePages();
+
     public override MemoryHandle Pin(int elementIndex = 0)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)elementIndex, (uint)length, nameof(elementIndex));

@@ -12,7 +12,7 @@ internal sealed unsafe partial class NativePages : SafeHandle
     private const int MappedBytesMin = 64 * 1024;
 
     private const int CacheLineBytes = 64;
-    private const int ProtNone = 0, ProtReadWrite = 3, MapPrivate = 2, MapFixed = 0x10;
+    private const int ProtNone = 0, ProtReadWrite = 3, MapPrivate = 2, MapFixed = 0x10, MadvHugePage = 14;
     private const int MemCommit = 0x1000, MemReserve = 0x2000, MemDecommit = 0x4000, MemRelease = 0x8000, PageReadWrite = 4;
 
     /// <summary>Set by tests. Freed addresses become inaccessible and are never reused, so every use after free crashes.</summary>
@@ -68,6 +68,12 @@ internal sealed unsafe partial class NativePages : SafeHandle
         AddCommitted(bytes);
     }
 
+    public void PreferHugePages()
+    {
+        // The call fails if the kernel has no transparent huge pages, which only costs speed.
+        if (IsMapped && OperatingSystem.IsLinux()) _ = Advise((nint)Start, _bytes, MadvHugePage);
+    }
+
     protected override bool ReleaseHandle()
     {
         AddCommitted(-_committedBytes);
@@ -90,6 +96,9 @@ internal sealed unsafe partial class NativePages : SafeHandle
 
     [LibraryImport("libc", EntryPoint = "mprotect")]
     private static partial int Protect(nint address, nuint bytes, int protection);
+
+    [LibraryImport("libc", EntryPoint = "madvise")]
+    private static partial int Advise(nint address, nuint bytes, int advice);
 
     [LibraryImport("libc", EntryPoint = "mmap")]
     private static partial nint Map(nint address, nuint bytes, int protection, int flags, int file, nint offset);

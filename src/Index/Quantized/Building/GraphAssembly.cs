@@ -69,6 +69,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         RowsToImport = savedLinks?.Rows ?? _order.FirstRows;
         _layout = layout with { HasDuplicates = isGrowing || equal.HasAny, QueryLength = statistics.Length, Shift = statistics.Shift };
         Memory = new NativeChunk<byte>(checked((int)_layout.TotalBytes), reserveOnly: isGrowing);
+        Memory.PreferHugePages(); // Otherwise, almost every node that an insert visits is a TLB miss.
         _start = Memory.Pointer;
         _nextDuplicate = _layout.HasDuplicates ? (int*)(_start + _layout.DuplicatesOffset) : null;
         _encoder = new Int8Encoder(_layout, statistics.Centroid);
