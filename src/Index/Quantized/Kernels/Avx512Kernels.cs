@@ -30,8 +30,21 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public static Vector128<int> Dot4(byte* a, byte* b, byte* c, byte* d, sbyte* query, int length) =>
-        Avx2Kernels.Dot4(a, b, c, d, query, length);
+    public static Vector128<int> Dot4(byte* a, byte* b, byte* c, byte* d, sbyte* query, int length)
+    {
+        if (AvxVnni.IsSupported) return Avx2Kernels.Dot4(a, b, c, d, query, length);
+        Vector512<int> first = default, second = default, third = default, fourth = default;
+        for (nint i = 0; i < length; i += 32)
+        {
+            Vector512<short> values = Avx512BW.ConvertToVector512Int16(Vector256.Load(query + i));
+            first += Avx512BW.MultiplyAddAdjacent(Avx512BW.ConvertToVector512Int16(Vector256.Load(a + i)), values);
+            second += Avx512BW.MultiplyAddAdjacent(Avx512BW.ConvertToVector512Int16(Vector256.Load(b + i)), values);
+            third += Avx512BW.MultiplyAddAdjacent(Avx512BW.ConvertToVector512Int16(Vector256.Load(c + i)), values);
+            fourth += Avx512BW.MultiplyAddAdjacent(Avx512BW.ConvertToVector512Int16(Vector256.Load(d + i)), values);
+        }
+
+        return SumEach(first, second, third, fourth);
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public static uint EstimateRows(byte* block, ScanTable table, float limit)
@@ -57,8 +70,24 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public static Vector128<int> MaskedSums(ulong* a, ulong* b, ulong* c, ulong* d, sbyte* query, int length) =>
-        Avx2Kernels.MaskedSums(a, b, c, d, query, length);
+    public static Vector128<int> MaskedSums(ulong* a, ulong* b, ulong* c, ulong* d, sbyte* query, int length)
+    {
+        // A word adds at most 2 × 128 to a 16-bit lane, so more than 128 words could overflow it.
+        if (length > 128 * 64) return Avx2Kernels.MaskedSums(a, b, c, d, query, length);
+        Vector512<short> first = default, second = default, third = default, fourth = default;
+        for (nint word = 0; word < length >> 6; word++, query += 64)
+        {
+            Vector512<sbyte> values = Vector512.Load(query);
+            first += Masked(a[word], values);
+            second += Masked(b[word], values);
+            third += Masked(c[word], values);
+            fourth += Masked(d[word], values);
+        }
+
+        Vector512<short> one = Vector512<short>.One;
+        return SumEach(Avx512BW.MultiplyAddAdjacent(first, one), Avx512BW.MultiplyAddAdjacent(second, one),
+            Avx512BW.MultiplyAddAdjacent(third, one), Avx512BW.MultiplyAddAdjacent(fourth, one));
+    }
 
     /// <summary>
     /// Inserts the key by rewriting the list from its end, eight keys at a time: new[i] = max(old[i−1], min(old[i], key)).
@@ -79,6 +108,20 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
 
         Avx512F.Max(Avx512F.AlignRight64(current, Vector512<ulong>.Zero, 7), Avx512F.Min(current, newKey)).Store(keys);
         return 0;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector512<short> Masked(ulong word, Vector512<sbyte> values) => Avx512BW.MultiplyAddAdjacent(
+        Avx512F.ShiftRightLogicalVariable(Vector512.Create(word), Vector512<ulong>.Indices).AsByte() & Vector512<byte>.One, values);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<int> SumEach(Vector512<int> a, Vector512<int> b, Vector512<int> c, Vector512<int> d)
+    {
+        Vector512<long> ab = (Avx512F.UnpackLow(a, b) + Avx512F.UnpackHigh(a, b)).AsInt64();
+        Vector512<long> cd = (Avx512F.UnpackLow(c, d) + Avx512F.UnpackHigh(c, d)).AsInt64();
+        Vector512<int> quarters = Avx512F.UnpackLow(ab, cd).AsInt32() + Avx512F.UnpackHigh(ab, cd).AsInt32();
+        Vector256<int> halves = quarters.GetLower() + quarters.GetUpper();
+        return halves.GetLower() + halves.GetUpper();
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
