@@ -44,6 +44,7 @@ internal static class Analyzers
         var words = new TextAnalyzer(text => Analyze(text, normalized => DictionaryPhrases.Renumber(normalized, tokenize)));
         return new TextAnalyzer(text => Analyze(text, tokenize))
         {
+            IsStandard = tokenizer.IsText && tokenizer.AsText() == "standard" && pipeline.Count == 1 && context.IgnoresCase,
             Phrases = context is { Normalizes: true, UsesDictionary: true }
                 ? new PhraseRules(words, DictionaryPhrases.CharacterTerms, text => DictionaryPhrases.Delimit(context.Respell(text)))
                 : null,

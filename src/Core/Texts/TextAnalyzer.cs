@@ -19,6 +19,9 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     /// <summary>Null if phrases simply compare the positions of the tokens.</summary>
     public PhraseRules? Phrases { get; init; }
 
+    /// <summary>Whether the tokens of ASCII text are exactly its runs of letters and digits, in lowercase.</summary>
+    internal bool IsStandard { get; init; }
+
     public IEnumerable<TextToken> Analyze(string text) => analyze(text);
 
     public IEnumerable<string> Tokens(string text) => analyze(text).Select(t => t.Text);

@@ -7,9 +7,11 @@ namespace MiniMilvus.Core.Texts;
 /// <summary>The term frequencies of a text, as a sparse vector indexed by token hash. This is the input to BM25.</summary>
 public static class TokenCounts
 {
+    private const uint FnvOffset = 2166136261, FnvPrime = 16777619;
+
     public static ReadOnlyMemory<byte> Of(TextAnalyzer analyzer, string text)
     {
-        var hashes = analyzer.Tokens(text).Select(Hash).ToList();
+        var hashes = analyzer.IsStandard && Ascii.IsValid(text) ? HashAsciiWords(text) : analyzer.Tokens(text).Select(Hash).ToList();
         hashes.Sort();
         var counts = new List<SparseElement>(hashes.Count);
         for (int first = 0, end = 1; end <= hashes.Count; end++)
@@ -27,13 +29,36 @@ public static class TokenCounts
     /// <summary>FNV-1a over UTF-8. The hashes are persisted, so this function must never change.</summary>
     public static uint Hash(string token)
     {
-        var hash = 2166136261u;
+        var hash = FnvOffset;
         Span<byte> buffer = stackalloc byte[64];
         foreach (var b in Encoding.UTF8.TryGetBytes(token, buffer, out var length) ? buffer[..length] : Encoding.UTF8.GetBytes(token))
         {
-            hash = (hash ^ b) * 16777619u;
+            hash = (hash ^ b) * FnvPrime;
         }
 
-        return hash == uint.MaxValue ? 0 : hash; // uint.MaxValue is not a valid sparse vector index.
+        return ToIndex(hash);
     }
+
+    /// <summary>Avoids a string and several enumerators per token, which dominate the cost of an insert.</summary>
+    private static List<uint> HashAsciiWords(string text)
+    {
+        var hashes = new List<uint>(text.Length / 4);
+        for (var at = 0; at < text.Length; at++)
+        {
+            var (start, hash) = (at, FnvOffset);
+            for (; at < text.Length && char.IsAsciiLetterOrDigit(text[at]); at++)
+            {
+                hash = (hash ^ (text[at] | 0x20u)) * FnvPrime; // This bit lowercases a letter, and every digit has it.
+            }
+
+            if (at > start)
+            {
+                hashes.Add(ToIndex(hash));
+            }
+        }
+
+        return hashes;
+    }
+
+    private static uint ToIndex(uint hash) => hash == uint.MaxValue ? 0 : hash; // uint.MaxValue is not a valid sparse vector index.
 }
