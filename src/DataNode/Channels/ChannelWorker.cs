@@ -293,7 +293,7 @@ internal sealed class ChannelWorker
         // Running flushes will free their buffers. Counting those would seal the successor of every full segment after its first rows.
         _lastPressureScanAt = now;
         var flushing = _shards.All.SelectMany(s => s.Segments.Values).Where(b => b.IsSealed).Sum(b => b.Bytes);
-        if (_context.Budget.Used - flushing < _context.Options.SealPressureBytes)
+        if (_context.Memory.Pressure == 0 && _context.Budget.Used - flushing < _context.Options.SealPressureBytes)
         {
             return;
         }
