@@ -8,6 +8,7 @@ using MiniMilvus.Benchmarks.InProcess;
 using MiniMilvus.Benchmarks.LiveFolder;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Benchmarks.Memory;
+using MiniMilvus.Benchmarks.Passages;
 using MiniMilvus.Benchmarks.Recover;
 using MiniMilvus.Benchmarks.Search;
 using MiniMilvus.Benchmarks.Snapshots;
@@ -21,7 +22,8 @@ using MiniMilvus.Benchmarks.Wal;
 using MiniMilvus.Storage.Objects;
 
 // dotnet run -c Release --project benchmarks -- NAME [--json] [--server FILE], with one of these names:
-//   headline [--tables]
+//   headline [passages|pgvector] [--tables]
+//   passages [rows] [--phases load,rest,replace,pause,restart,uncached] [--pause SECONDS] | passages [rows] --peers [--rounds N]
 //   ingest [--before OTHER/minimilvus.dll]
 //   strong [--before OTHER/minimilvus.dll]
 //   keys | watched OTHER/minimilvus.dll [rounds] | search [rows] | segments [rows] | freshness | ticks
@@ -48,7 +50,16 @@ try
 {
     switch (args.FirstOrDefault())
     {
-        case "headline": await HeadlineRun.RunAsync(report, measures: !args.Contains("--tables")); return 0;
+        case "headline":
+            await new HeadlineRun(Plain(args).FirstOrDefault(HeadlineTables.Main)).RunAsync(report, measures: !args.Contains("--tables"));
+            return 0;
+        case "passages" when args.Contains("--peers"):
+            await PassageBenchmark.CompareAsync(report, Rows(args, 200_000), Integer(args, "--rounds") ?? 3);
+            break;
+        case "passages":
+            await PassageBenchmark.RunAsync(
+                report, Rows(args, 1_000_000), Values(args, "--phases").FirstOrDefault()?.Split(','), Integer(args, "--pause") ?? 330);
+            break;
         case "ingest" when Values(args, "--before") is [var before, ..]: await IngestBenchmark.CompareAsync(report, before); break;
         case "ingest": await IngestBenchmark.RunAsync(report); break;
         case "keys": await KeyedIngestBenchmark.RunAsync(report); break;
@@ -113,7 +124,7 @@ try
             Console.Error.WriteLine(
                 "expected one of headline, ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, "
                 + "ivf, filters, vectors, embedded, recover, startup, streaming, subscribe, upserts, window, memory, bucket, text, "
-                + $"bm25, folder, wal; found '{args.FirstOrDefault()}'");
+                + $"bm25, passages, folder, wal; found '{args.FirstOrDefault()}'");
             return 2;
     }
 }
@@ -128,7 +139,8 @@ return report.Holds ? 0 : 1;
 
 // What stands by itself: neither an option nor its value.
 static List<string> Plain(string[] args) =>
-    [.. args.Where((a, i) => i > 0 && !a.StartsWith('-') && (!args[i - 1].StartsWith('-') || args[i - 1] is "--json" or "--peers"))];
+    [.. args.Where((a, i) => i > 0 && !a.StartsWith('-')
+        && (!args[i - 1].StartsWith('-') || args[i - 1] is "--json" or "--peers" or "--tables"))];
 
 static Task<IndexData> DataAsync(Report report, string[] args) =>
     SentenceData.OpenAsync(report, Values(args, "--data"), Rows(args), Dimension(args));

@@ -8,12 +8,15 @@ using ThisMachine = MiniMilvus.Experiments.ThisMachine;
 namespace MiniMilvus.Benchmarks.Headline;
 
 /// <summary>Runs the benchmarks of <see cref="HeadlineTables"/>, each in its own process. An interrupted run of a commit resumes.</summary>
-internal static class HeadlineRun
+/// <param name="suite">The tables to measure, and the name of their result file.</param>
+internal sealed class HeadlineRun(string suite)
 {
-    private const string Results = "benchmarks/results/headline.jsonl";
+    private readonly string[] _commands = HeadlineTables.CommandsOf(suite);
+
+    private string Results => $"benchmarks/results/{suite}.jsonl";
 
     /// <param name="measures">False to rewrite the tables from the stored results.</param>
-    public static async Task RunAsync(Report report, bool measures)
+    public async Task RunAsync(Report report, bool measures)
     {
         if (!File.Exists("MiniMilvus.sln"))
         {
@@ -27,11 +30,12 @@ internal static class HeadlineRun
 
         var lines = Stored();
         HeadlineTables.Write(
+            suite,
             $"Commit {lines[0]["commit"]}, on {lines[0]["machine"]} ([results](../{Results})).",
             lines.Skip(1).ToLookup(line => $"{line["benchmark"]}", line => line.Deserialize(MeasurementJson.Default.Measurement)!));
     }
 
-    private static async Task MeasureAsync(Report report, string commit)
+    private async Task MeasureAsync(Report report, string commit)
     {
         var host = ThisMachine.Describe();
         var machine = $"{host.Cores} {host.Processor} cores with {host.OperatingSystem} and {host.Runtime}";
@@ -41,11 +45,11 @@ internal static class HeadlineRun
             await File.WriteAllLinesAsync(Results, [header]);
         }
 
-        var servers = new Dictionary<string, string>
+        var servers = suite != HeadlineTables.Main ? [] : new Dictionary<string, string>
         {
             ["JIT"] = ServerProgram.Own, ["NATIVE"] = await PublishAsync("Native"), ["COMPOSITE"] = await PublishAsync("Composite"),
         };
-        foreach (var command in HeadlineTables.Commands.Except(Stored().Select(line => $"{line["benchmark"]}")))
+        foreach (var command in _commands.Except(Stored().Select(line => $"{line["benchmark"]}")))
         {
             report.Note($"== {command}");
             var (code, output) = await DotnetAsync(
@@ -67,7 +71,7 @@ internal static class HeadlineRun
         }
     }
 
-    private static List<JsonNode> Stored() => [.. File.ReadLines(Results).Select(line => JsonNode.Parse(line)!)];
+    private List<JsonNode> Stored() => [.. File.ReadLines(Results).Select(line => JsonNode.Parse(line)!)];
 
     private static async Task<(int Code, string Output)> DotnetAsync(string[] arguments)
     {

@@ -7,6 +7,9 @@ namespace MiniMilvus.Benchmarks.Headline;
 /// <summary>The generated tables of the benchmark page and the README. Each replaces the paragraph that starts with its marker.</summary>
 internal static partial class HeadlineTables
 {
+    public const string Main = "headline";
+
+    private const string Passages = "passages 1000000 --phases load,rest,replace,restart,uncached", Pgvector = "passages 200000 --peers";
     private const string Startup = "startup NATIVE COMPOSITE", Index = "index --data real", Embedded = "embedded --data real";
     private const string Vectors = "vectors --data real --plot docs/images/vector-servers.svg";
     private const string Documents = "vectors --data documents", Bucket = "bucket cold warm";
@@ -61,18 +64,45 @@ internal static partial class HeadlineTables
         new("bucket", Bucket, "no cache: search time", "cold search", "warm", "warm: search time"),
         new("bucket", Bucket, "restarted: search time", "first search after a restart", "cold", "no cache: search time"),
         new("bucket", Bucket, "no cache: recall", "cold search, recall@10", "warm", "warm: recall"),
+        new("passages", Passages, "^indexed: time", "time to load and index", "inserts alone", "^loaded: time"),
+        new("passages", Passages, "^indexed: total CPU", "CPU to load and index", "until the last insert", "^loaded: total CPU"),
+        new("passages", Passages, "^indexed: written", "written by then"),
+        new("passages", Passages, "^indexed: on disk", "on disk by then"),
+        new("passages", Passages, "^loaded: anonymous", "memory after the last insert, without mapped files"),
+        new("passages", Passages, "until indexed: first", "first hybrid search after the load", "at rest", "rest, hybrid: p50"),
+        new("passages", Passages, "until indexed: .*p50", "hybrid search while indexing, p50", "at rest", "rest, hybrid: p50"),
+        Request("dense", "dense search"),
+        Request("a tenth", "filtered to a tenth"),
+        Request("a hundredth", "filtered to a hundredth"),
+        Request("one file", "filtered to one file"),
+        Request("BM25", "BM25 search"),
+        Request("hybrid", "hybrid search"),
+        new("passages", Passages, "rest, dense: recall", "dense search, recall@10"),
+        new("passages", Passages, "rest, a tenth: recall", "filtered to a tenth, recall@10"),
+        new("passages", Passages, "^rebooted: time", "first result after a crash, no file cached", "cached", "^restarted: time"),
+        new("passages", Passages, "^rebooted: read", "read by then"),
+        .. Uncached("dense"),
+        .. Uncached("hybrid"),
+        new("pgvector", Pgvector, "^MiniMilvus: CPU", "CPU to load and index", "pgvector", "^pgvector.*: CPU to load"),
+        .. IndexedFilter("no filter"),
+        .. IndexedFilter("a tenth"),
+        .. IndexedFilter("most rows"),
+        .. IndexedFilter("one file"),
     ];
 
-    public static IEnumerable<string> Commands => s_rows.Select(row => row.Command).Distinct();
+    public static string[] CommandsOf(string suite) => SuiteOf(suite) == suite
+        ? [.. s_rows.Where(row => SuiteOf(row.Table) == suite).Select(row => row.Command).Distinct()]
+        : throw new ArgumentException($"headline: expected passages, pgvector or no name, found '{suite}'");
 
-    public static void Write(string origin, ILookup<string, Measurement> results)
+    public static void Write(string suite, string origin, ILookup<string, Measurement> results)
     {
         foreach (var page in (string[])["docs/benchmarks.md", "README.md"])
         {
-            File.WriteAllText(page, Generated().Replace(File.ReadAllText(page), m => m.Groups[1].Value + Text(m.Groups[2].Value)));
+            File.WriteAllText(page, Generated().Replace(File.ReadAllText(page),
+                m => SuiteOf(m.Groups[2].Value) == suite ? m.Groups[1].Value + Text(m.Groups[2].Value) : m.Value));
         }
 
-        string Text(string table) => table switch
+        string Text(string table) => table.Split('_')[^1] switch
         {
             "origin" => origin,
             "readme" => ReadmeTable.Write(pattern => Read(s_rows.Single(row => row.Pattern == pattern), results)),
@@ -80,6 +110,24 @@ internal static partial class HeadlineTables
                 + string.Join('\n', s_rows.Where(row => row.Table == table).Select(row => Line(row.Label, Read(row, results)))),
         };
     }
+
+    /// <summary>The tables of large collections take long, so each is measured and stored separately.</summary>
+    private static string SuiteOf(string marker) => marker.Split('_')[0] is ("passages" or "pgvector") and var suite ? suite : Main;
+
+    private static Row Request(string name, string label) =>
+        new("passages", Passages, $"rest, {name}: CPU", label, "after replacements", $"after changes, {name}: CPU");
+
+    private static Row[] Uncached(string name) =>
+    [
+        new("passages", Passages, $"uncached, {name}: p50", $"{name} search, no column cached"),
+        new("passages", Passages, $"uncached, {name}: read", "read by that search"),
+    ];
+
+    private static Row[] IndexedFilter(string name) =>
+    [
+        new("pgvector", Pgvector, $"^{name}, at rest", $"dense search, {name}"),
+        new("pgvector", Pgvector, $"^{name}, replacing", "while files are replaced"),
+    ];
 
     private static Row[] Filter(string name) =>
     [

@@ -29,7 +29,7 @@ internal sealed class Vectors(int dim, int seed)
         return made;
     }
 
-    private static float[] Gaussian(Random random, int count)
+    public static float[] Gaussian(Random random, int count)
     {
         var values = new float[count];
         for (var i = 0; i < count; i++)

@@ -19,7 +19,7 @@ internal sealed class Dataset
     private readonly float[] _queries;
     private readonly int[][] _neighbors = new int[Queries][];
 
-    private Dataset(string kind, int dimension, float[] values, float[] queries)
+    public Dataset(string kind, int dimension, float[] values, float[] queries)
     {
         (Dimension, Values, _queries) = (dimension, values, queries);
         Name = $"{Rows:N0} {kind}, {dimension} dimensions";

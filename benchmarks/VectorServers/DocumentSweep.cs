@@ -15,16 +15,17 @@ internal sealed class DocumentSweep(Report report, Documents documents, IDocumen
 
     private readonly Dictionary<IDocumentServer, int> _searches = servers.ToDictionary(server => server, _ => 0);
 
-    public async Task RunAsync()
+    /// <param name="startsUnindexed">Whether to measure the peers before their metadata is indexed, too.</param>
+    public async Task RunAsync(bool startsUnindexed)
     {
-        var plain = await ChoosePlansAsync(servers);
+        var plain = await ChoosePlansAsync(startsUnindexed ? servers : servers[..1]);
         var ours = plain.FindAll(setting => setting.Server == servers[0]);
         foreach (var setting in ours)
         {
             await MeasureAsync(setting, replaces: false, TimeSpan.FromSeconds(5)); // Until the JIT compiler has finished.
         }
 
-        await CompareAsync("at rest", plain, replaces: false);
+        await CompareAsync("at rest", startsUnindexed ? plain : [], replaces: false);
         var hasIndex = await Task.WhenAll(servers.Select(server => server.IndexMetadataAsync()));
         var indexed = servers.Where((_, i) => hasIndex[i]).ToArray();
         var tuned = await ChoosePlansAsync(indexed);

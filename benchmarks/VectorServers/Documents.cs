@@ -27,7 +27,7 @@ internal interface IDocumentServer : IVectorServer
 /// <param name="IsRange">Whether the condition is "at least". Otherwise it is an equality.</param>
 internal sealed record DocumentFilter(string Name, string? Key, bool IsRange, Func<int, object> ConstantOf);
 
-/// <summary>Chunks of 2 KB of text, 40 to a file. A chunk starts with the sentence that its vector embeds.</summary>
+/// <summary>Chunks of text with a vector and metadata, 40 to a file.</summary>
 internal sealed class Documents
 {
     public const int K = 10;
@@ -35,12 +35,12 @@ internal sealed class Documents
 
     private readonly Dictionary<(DocumentFilter, int), int[]> _neighbors = [];
 
-    public Documents(Dataset vectors, string[] sentences)
+    public Documents(Dataset vectors, string[] texts)
     {
         var random = new Random(1);
         var files = Enumerable.Range(0, (vectors.Rows / FileChunks) + 1).Select(_ => (random.Next(Teams), random.Next(Years))).ToList();
         Vectors = vectors;
-        Texts = [.. Enumerable.Range(0, vectors.Rows).Select(TextOf)];
+        Texts = texts;
         Metadata = [.. Enumerable.Range(0, vectors.Rows).Select(row => MetadataOf(row, files[row / FileChunks]))];
         Filters =
         [
@@ -49,6 +49,22 @@ internal sealed class Documents
             new("most rows", "year", IsRange: true, query => FirstYear + 3 + (query % 5)),
             new("one file", "source", IsRange: false, query => SourceOf(query * 7 % Files)),
         ];
+    }
+
+    public Dataset Vectors { get; }
+
+    public string[] Texts { get; }
+
+    public Dictionary<string, object>[] Metadata { get; }
+
+    public DocumentFilter[] Filters { get; }
+
+    public int Files => Texts.Length / FileChunks;
+
+    /// <summary>Chunks of 2 KB. Each starts with the sentence that its vector embeds.</summary>
+    public static Documents OfSentences(Dataset vectors, string[] sentences)
+    {
+        return new(vectors, [.. Enumerable.Range(0, vectors.Rows).Select(TextOf)]);
 
         string TextOf(int row)
         {
@@ -61,16 +77,6 @@ internal sealed class Documents
             return text.ToString();
         }
     }
-
-    public Dataset Vectors { get; }
-
-    public string[] Texts { get; }
-
-    public Dictionary<string, object>[] Metadata { get; }
-
-    public DocumentFilter[] Filters { get; }
-
-    public int Files => Texts.Length / FileChunks;
 
     public static string SourceOf(int file) => $"handbook/part-{file}.md";
 

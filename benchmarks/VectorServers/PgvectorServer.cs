@@ -24,7 +24,7 @@ internal sealed class PgvectorServer(PeerProcess process, NpgsqlDataSource sourc
 
     public int ProcessId => process.Id;
 
-    public IReadOnlyList<string> Plans => ["20", "40", "80", "160", "320", "scan"];
+    public IReadOnlyList<string> Plans => ["20", "40", "80", "160", "320", "640", "scan"];
 
     /// <summary>PostgreSQL does not run as root.</summary>
     private static string[] AsUser =>

@@ -68,7 +68,14 @@ internal static class VectorServersBenchmark
         ArgumentOutOfRangeException.ThrowIfLessThan(rounds, 1, "--rounds");
         var (postgres, chroma) = (await PgvectorServer.FindAsync(), BackgroundProcess.Find("chroma"));
         report.Note(chroma is null ? "Chroma is left out: chroma is not on the PATH" : $"Chroma: {chroma}");
-        var documents = new Documents(await Dataset.OpenAsync(report, ["real"], rows), SentenceData.Sentences());
+        var documents = Documents.OfSentences(await Dataset.OpenAsync(report, ["real"], rows), SentenceData.Sentences());
+        await CompareDocumentsAsync(report, documents, postgres, chroma, rounds, startsUnindexed: true);
+    }
+
+    /// <inheritdoc cref="DocumentSweep.RunAsync"/>
+    public static async Task CompareDocumentsAsync(
+        Report report, Documents documents, string postgres, string? chroma, int rounds, bool startsUnindexed)
+    {
         var folder = Directory.CreateDirectory(Bench.NewFolder("vectors")).FullName;
         try
         {
@@ -83,7 +90,7 @@ internal static class VectorServersBenchmark
                 report.Add(Measurement.AtMost("anonymous memory at rest", memory.Peak / 1e6, "MB", 200, stored, "text and vectors"));
             }
 
-            await new DocumentSweep(report, documents, servers, rounds).RunAsync();
+            await new DocumentSweep(report, documents, servers, rounds).RunAsync(startsUnindexed);
         }
         finally
         {
