@@ -36,6 +36,7 @@ public sealed class Costs : IAsyncLifetime
         await server.StopAsync(); // A restart avoids waiting for the handoff.
         await server.ReplayAsync();
         await MeasureSearchesAsync(server, "sealed");
+        await SampleAsync(8, () => server.InsertAsync(rows: 100), new Counter("bytes allocated per inserted row", Allocated, 100));
     }
 
     private async Task MeasureBucketAsync()
@@ -67,6 +68,9 @@ public sealed class Costs : IAsyncLifetime
             var counter = new Counter($"bytes allocated per {kind} search, {state}", Allocated);
             await SampleAsync(150, () => server.SearchAsync(request), counter);
         }
+
+        var hybrid = Documents.HybridSearch;
+        await SampleAsync(150, () => server.SearchAsync(hybrid), new Counter($"bytes allocated per hybrid search, {state}", Allocated));
     }
 
     private async Task MeasureReplayAsync(DocumentServer server, string store, Func<long> bytesRead, params Counter[] others)

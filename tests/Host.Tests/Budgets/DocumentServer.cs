@@ -55,11 +55,9 @@ internal sealed class DocumentServer(IObjectStore? bucket) : IAsyncDisposable, I
     public async Task DeleteAsync() =>
         Succeeded((await Client.DeleteAsync(new() { CollectionName = Collection, Expr = $"id == {_deleted++}" })).Status);
 
-    public async Task SearchAsync(SearchRequest request)
-    {
-        var found = await Client.SearchAsync(request);
-        Assert.True(found.Results?.Scores.Count == 10, found.Status.Reason);
-    }
+    public async Task SearchAsync(SearchRequest request) => HasTenHits(await Client.SearchAsync(request));
+
+    public async Task SearchAsync(HybridSearchRequest request) => HasTenHits(await Client.HybridSearchAsync(request));
 
     /// <summary>Also waits for both index files. The API does not report that of the text.</summary>
     public async Task FlushAsync()
@@ -76,6 +74,8 @@ internal sealed class DocumentServer(IObjectStore? bucket) : IAsyncDisposable, I
         await StopAsync();
         _folder.Delete();
     }
+
+    private static void HasTenHits(SearchResults found) => Assert.True(found.Results?.Scores.Count == 10, found.Status.Reason);
 
     private static async Task UntilAsync(Func<Task<bool>> condition)
     {

@@ -39,6 +39,20 @@ internal static class Documents
         ("text", Search("words", PlaceholderType.VarChar, "word100 word200 word300"u8)),
     ];
 
+    /// <summary>Fuses 30 candidates of each kind into ten hits.</summary>
+    public static HybridSearchRequest HybridSearch => new()
+    {
+        CollectionName = Collection,
+        ConsistencyLevel = ConsistencyLevel.Strong,
+        OutputFields = { "text", "meta", "vector" },
+        RankParams = { Pair("strategy", "rrf"), Pair("params", """{"k": 60}"""), Pair("limit", "10") },
+        Requests =
+        {
+            Search("vector", PlaceholderType.FloatVector, QueryVector, limit: 30),
+            Search("words", PlaceholderType.VarChar, "word100 word200 word300"u8, limit: 30),
+        },
+    };
+
     private static ReadOnlySpan<byte> QueryVector => MemoryMarshal.AsBytes<float>(Vectors(new Random(1), 1));
 
     public static FieldData[] Rows(int first, int count)
@@ -58,13 +72,14 @@ internal static class Documents
 
     private static float[] Vectors(Random random, int count) => [.. Enumerable.Range(0, 384 * count).Select(_ => random.NextSingle())];
 
-    private static SearchRequest Search(string field, PlaceholderType type, ReadOnlySpan<byte> query, string filter = "") => new()
+    private static SearchRequest Search(
+        string field, PlaceholderType type, ReadOnlySpan<byte> query, string filter = "", int limit = 10) => new()
     {
         CollectionName = Collection,
         Dsl = filter,
         ConsistencyLevel = ConsistencyLevel.Strong,
         OutputFields = { "text", "meta" },
-        SearchParams = { Pair("topk", "10"), Pair("anns_field", field) },
+        SearchParams = { Pair("topk", $"{limit}"), Pair("anns_field", field) },
         PlaceholderGroup = new PlaceholderGroup
         {
             Placeholders = { new PlaceholderValue { Type = type, Values = { ByteString.CopyFrom(query) } } },
