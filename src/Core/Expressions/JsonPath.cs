@@ -55,6 +55,23 @@ public sealed class JsonPath(ImmutableArray<JsonStep> steps)
         }
     }
 
+    /// <summary>The length of the array at the end of the path, or null if there is none.</summary>
+    internal long? LengthOf(ReadOnlySpan<byte> document)
+    {
+        var reader = Open(document);
+        try
+        {
+            if (!TryFind(ref reader) || reader.TokenType != JsonTokenType.StartArray) return null;
+            long length = 0;
+            for (; reader.Read() && reader.TokenType != JsonTokenType.EndArray; length++) reader.Skip();
+            return length;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
     private static Utf8JsonReader Open(ReadOnlySpan<byte> document) =>
         new(document, new JsonReaderOptions { MaxDepth = JsonColumn.DepthMax });
 

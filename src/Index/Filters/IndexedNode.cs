@@ -13,6 +13,8 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
     /// <summary>Looking up a constant costs as much as testing this many values.</summary>
     private const int TestsPerLookup = 8;
 
+    private static readonly ConstantOperand s_emptyArray = new(FilterValue.OfArray([]));
+
     public IndexedValue Key => key;
 
     public override bool IsRowWise => scan.IsRowWise;
@@ -25,6 +27,13 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
     {
         if (filter is CompareFilter { Left: ConstantOperand } mirrored)
             filter = new CompareFilter(mirrored.Right, PredicateCompiler.Mirror(mirrored.Operator), mirrored.Left);
+
+        if (filter is CompareFilter { Operator: CompareOperator.Equal or CompareOperator.NotEqual, Left: JsonOperand array } equality
+            && equality.Right == s_emptyArray && (!array.Field.IsArray || array.Path.IsEmpty))
+        {
+            var zero = new ConstantOperand(FilterValue.Of(0L));
+            return new ByValue(scan, LengthOf(array), () => new CompareRowNode(array, equality.Operator, zero, isNegated), [zero.Value]);
+        }
 
         FilterOperand? operand = filter switch
         {
@@ -64,11 +73,14 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
     /// <summary>Sets the bits of the block's matching rows in an empty bitmap. Bits past the last row are undefined.</summary>
     public abstract void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop);
 
+    private static IndexedValue LengthOf(JsonOperand array) => new(array.Field, array.Path) { IsLength = true };
+
     private static IndexedValue? KeyOf(FilterOperand? operand) => operand switch
     {
         ArithmeticOperand { Right: ConstantOperand } o => KeyOf(o.Left),
         ArithmeticOperand { Left: ConstantOperand } o => KeyOf(o.Right),
         StringToDoubleOperand o => KeyOf(o.Operand),
+        ArrayLengthOperand o => LengthOf(o.Array),
         IntervalOperand o => KeyOf(o.Operand),
         _ => operand is null ? null : IndexedValue.Of(operand),
     };
@@ -86,7 +98,7 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
         PredicateNode scan, IndexedValue key, Func<RowNode> compile, ImmutableArray<FilterValue>? constants, LikePattern? like = null)
         : IndexedNode(scan, key)
     {
-        private RowNode? _test = scan as RowNode;
+        private RowNode? _test = key.IsLength ? null : scan as RowNode; // A scan for x == [] compares arrays, not lengths.
 
         public override long CostOf(ValueBlock block) => like is { IsPrefix: false }
             ? PrefixIn(block).GetOffsetAndLength(block.Values.Count).Length

@@ -17,6 +17,7 @@ internal abstract class RowOperand
     {
         ConstantOperand o => new ConstantValue(isFloat32 ? RoundToFloat32(o.Value) : o.Value),
         FieldOperand or JsonOperand when batch.Dictionary is { } values => new DictionaryValue(values),
+        ArrayLengthOperand when batch.Dictionary is { } lengths => new DictionaryLength(lengths),
         FieldOperand o => BindField(o.Field, batch.Find(o.Field.Id)),
         JsonOperand o => batch.Find(o.Field.Id) is JsonColumn c
             ? new JsonValue(c, new JsonPath(o.Path), o.Field.IsArray ? FilterValue.Undefined : FilterValue.Missing, withArrays)
@@ -51,6 +52,12 @@ internal abstract class RowOperand
         public override FilterValue At(int row) => values[row];
     }
 
+    private sealed class DictionaryLength(ValueDictionary lengths) : RowOperand
+    {
+        public override FilterValue At(int row) =>
+            lengths[row] is { Kind: not FilterValueKind.Missing } length ? length : FilterValue.Of(0L);
+    }
+
     private sealed class ColumnValue(Column column) : RowOperand
     {
         public override FilterValue At(int row) => column.ValueAt(row);
@@ -78,11 +85,8 @@ internal abstract class RowOperand
 
     private sealed class ArrayLengthValue(JsonColumn column, JsonPath path) : RowOperand
     {
-        private readonly List<FilterValue> _elements = [];
-
         public override FilterValue At(int row) =>
-            column.IsNull(row) ? FilterValue.Null
-            : path.TryReadArray(column.At(row).Span, _elements) ? FilterValue.Of((long)_elements.Count) : FilterValue.Of(0L);
+            column.IsNull(row) ? FilterValue.Null : FilterValue.Of(path.LengthOf(column.At(row).Span) ?? 0);
     }
 
     private sealed class StringToDoubleValue(RowOperand json) : RowOperand

@@ -15,6 +15,9 @@ public sealed class IndexedValue(FieldSchema indexedField, ImmutableArray<JsonSt
 
     public FieldSchema Field => indexedField;
 
+    /// <summary>Whether the index holds the lengths of arrays instead of their elements. Other JSON values count as missing.</summary>
+    internal bool IsLength { get; init; }
+
     /// <summary>Null for operands that cannot be indexed: arithmetic, lengths and constants.</summary>
     public static IndexedValue? Of(FilterOperand operand) => operand switch
     {
@@ -23,12 +26,12 @@ public sealed class IndexedValue(FieldSchema indexedField, ImmutableArray<JsonSt
         _ => null,
     };
 
-    public bool Equals(IndexedValue? other) =>
-        other is not null && indexedField.Id == other.Field.Id && path.AsSpan().SequenceEqual(other.Path.AsSpan());
+    public bool Equals(IndexedValue? other) => other is not null
+        && indexedField.Id == other.Field.Id && IsLength == other.IsLength && path.AsSpan().SequenceEqual(other.Path.AsSpan());
 
     public override bool Equals(object? obj) => Equals(obj as IndexedValue);
 
-    public override int GetHashCode() => HashCode.Combine(indexedField.Id, path.Length);
+    public override int GetHashCode() => HashCode.Combine(indexedField.Id, path.LastOrDefault());
 
     private ImmutableArray<JsonStep> Path => path;
 
@@ -48,7 +51,9 @@ public sealed class IndexedValue(FieldSchema indexedField, ImmutableArray<JsonSt
 
         if (column is not JsonColumn) return KeyOf(column.ValueAt(row));
         ReadOnlySpan<byte> document = column.BytesAt(row).Span;
-        FilterValue value = (_path ??= new JsonPath(path)).Read(document);
+        _path ??= new JsonPath(path);
+        if (IsLength) return _path.LengthOf(document) is { } length ? FilterValue.Of(length) : FilterValue.Missing;
+        FilterValue value = _path.Read(document);
         if (value.Kind == FilterValueKind.Other && !_path.TryReadArray(document, elements)) elements.Clear();
         return value.Kind != FilterValueKind.None ? value : indexedField.IsArray ? FilterValue.Undefined : FilterValue.Missing;
     }

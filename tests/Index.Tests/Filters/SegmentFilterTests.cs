@@ -48,6 +48,9 @@ public sealed class SegmentFilterTests
                 AssertSame(filter, s_schema, columns, random);
         }
 
+        foreach (string filter in (string[])["array_length(x) == 0", "1 < array_length(x)", "array_length(x) + 1 in [1, 3] or x == 1"])
+            AssertSame(filter, s_schema, columns, random);
+
         foreach (string filter in (string[])["x / 2 == 0", "x like 'a%'", "x like 'a_'", "grade == 3", "mark > 'a'", "late < 1"])
             AssertSame(filter, s_schema, columns, random);
     }
@@ -57,6 +60,8 @@ public sealed class SegmentFilterTests
     [InlineData("x >= 500 and not (y == 3)", 4050)]
     [InlineData("x % 1000 == 0 or json_contains_any(tags, ['t1', 't2'])", 105)]
     [InlineData("name like 'file-49%' and exists y", 111)]
+    [InlineData("array_length(tags) == 0 or array_contains_any(tags, ['t1', 't2'])", 100)]
+    [InlineData("not (array_length(tags) > 0) or tags is null or tags == [] or array_contains(tags, 't1')", 50)]
     public void Indexed_filter_reads_no_row(string filter, int expected)
     {
         var (source, rows) = (new Source(Numbered(), blockRows: 2500, indexedRows: 5000), new BitSet(5000, true));
