@@ -167,6 +167,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         var isUse = !request.CountOnly || request.Filter.Length > 0; // Admin pages count the rows of every collection.
+        isUse &= request.Addresses.IsEmpty; // The search that found the addresses was the use, and range reads suffice.
         using var held = new HeldShards(_shards, _options.LoadWait, _time);
         var shards = await held.OpenAsync(record, request.Channels, ct);
         using var view = await OpenViewAsync(record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions,
@@ -174,7 +175,9 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         using var segments = ColdRead.Over(view, record, [], request.OutputFields, isUse, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
-        return await new SegmentRetriever(request, view, segments, _reads).RunAsync(ct);
+        return await (request.Addresses.IsEmpty
+            ? new SegmentRetriever(request, view, segments, _reads).RunAsync(ct)
+            : AddressedRows.ReadAsync(request, view, segments, _reads, ct));
     }
 
     public async ValueTask<Timestamp> ReachAsync(

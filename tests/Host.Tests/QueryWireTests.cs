@@ -7,6 +7,15 @@ namespace MiniMilvus.Host.Tests;
 public sealed class QueryWireTests
 {
     [Fact]
+    public void Row_addresses_survive_the_wire()
+    {
+        var wire = QueryWire.ToWire(new RetrieveRequest { Collection = default, Channels = [], Guarantee = default });
+        wire.AddressSegments.Add([7, 8]);
+        wire.AddressRows.Add([3, 0]);
+        Assert.Equal(wire, QueryWire.ToWire(QueryWire.FromWire(wire)));
+    }
+
+    [Fact]
     public void Every_search_option_reaches_a_remote_query_node()
     {
         object[] samples = [true, 7, 1.5f, new SearchPlace(2, new PrimaryKey("key"))];

@@ -94,6 +94,13 @@ public sealed class SegmentStateTests : IAsyncLifetime
         var fused = ranks.OrderByDescending(row => row.Sum(rank => 1.0 / (61 + rank))).ThenBy(row => row.Key.Id).Select(row => row.Key);
         AssertKeys(fused.Take(10), (await _server.Grpc.HybridSearchAsync(hybrid)).Results.Ids.IntId.Data);
 
+        // So many candidates that the output field is fetched after fusion.
+        hybrid.Requests[1].Dsl = "";
+        hybrid.Requests.ToList().ForEach(part => part.SearchParams.Single(p => p.Key is "topk" or "limit").Value = "4000");
+        hybrid.OutputFields.Add("shelf");
+        var fetched = (await _server.Grpc.HybridSearchAsync(hybrid)).Results.FieldsData.Single(f => f.FieldName == "shelf");
+        Assert.Equal(nearest.Take(10).Select(r => (long)r.Shelf), fetched.Scalars.LongData.Data);
+
         AssertKeys(_rows.Values.Skip(30).Take(20), await QueryAsync("offset=30 limit=20"));
         AssertKeys(_rows.Values.Take(45), await QueryAsync("iterator=true limit=45"));
         AssertKeys(_rows.Values.OrderBy(r => r.Shelf).Skip(3).Take(20), await QueryAsync("order_by_fields=shelf offset=3 limit=20"));

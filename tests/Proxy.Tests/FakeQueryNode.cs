@@ -20,6 +20,12 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
 
     public List<RetrieveRequest> Retrieves { get; } = [];
 
+    /// <summary>Each insert is a segment. Changing this renames them all, as a compaction does.</summary>
+    public long FirstSegment { get; set; }
+
+    /// <summary>False for a node of an older release.</summary>
+    public bool KnowsAddresses { get; set; } = true;
+
     public int Progress { get; set; } = 100;
 
     public PrewarmProgress? Prewarm { get; set; }
@@ -62,6 +68,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         await BeforeAnswer(ct);
         var rows = Rows(
             request.Collection, request.Channels, request.Partitions, request.Filter).OrderBy(r => r.Batch.KeyAt(r.Row)).ToList();
+        rows.RemoveAll(r => !request.Addresses.IsEmpty && !request.Addresses.Contains(new(new(SegmentOf(r.Batch)), r.Row)));
         var snapshot = Timestamp.Later(request.Guarantee, new Timestamp(7));
         if (request.CountOnly)
         {
@@ -113,7 +120,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
                 switch (message)
                 {
                     case InsertBody insert when known.Contains(insert.Partition)
-                        && (partitions.IsEmpty || partitions.Contains(insert.Partition)):
+                        && (partitions.IsEmpty || partitions.Contains(PartitionId.All) || partitions.Contains(insert.Partition)):
                         rows.AddRange(Enumerable.Range(0, insert.Rows.Count).Select(i => (insert.Rows, i)));
                         break;
                     case DeleteBody delete:
@@ -144,8 +151,19 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         ? after.Key is { } last && key.CompareTo(last) > 0
         : metric == MetricType.L2 ? score > after.Score : score < after.Score;
 
-    private static Column Column(CollectionSchema schema, FieldId id, List<(RowBatch Batch, int Row)> rows)
+    private long SegmentOf(RowBatch batch) =>
+        FirstSegment + log.Appends.SelectMany(a => a.Messages).OfType<InsertBody>().TakeWhile(i => i.Rows != batch).Count();
+
+    private Column Column(CollectionSchema schema, FieldId id, List<(RowBatch Batch, int Row)> rows)
     {
+        if (id == RowAddress.SegmentField || id == RowAddress.RowField)
+        {
+            long[] values = [.. rows.Select(r => id == RowAddress.RowField ? r.Row : SegmentOf(r.Batch))];
+            return KnowsAddresses
+                ? new ScalarColumn<long>(id, DataType.Int64, values)
+                : throw MiniMilvusException.Invalid(ErrorReason.FieldNotFound, $"no field {id}");
+        }
+
         var column = ColumnTypes.Of(schema.Find(id)!).NewBuilder(schema.Find(id)!, rows.Count);
         for (var i = 0; i < rows.Count; i++)
         {

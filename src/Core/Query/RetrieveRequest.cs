@@ -27,6 +27,9 @@ public sealed record RetrieveRequest
     /// </summary>
     public long PageBytes { get; init; }
 
+    /// <summary>If given, the result has these rows instead, in any order. Rows that the shards do not have are omitted.</summary>
+    internal ImmutableArray<RowAddress> Addresses { get; init; } = [];
+
     /// <summary>Return only the number of rows.</summary>
     public bool CountOnly { get; init; }
     public bool IgnoreGrowing { get; init; }

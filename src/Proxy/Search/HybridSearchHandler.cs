@@ -84,25 +84,36 @@ internal sealed class HybridSearchHandler(
         searcher.Report(Station.SearchRequested, collection, Timestamp.Zero, queries);
         var timestamp = await timestamps.ResolveAsync(level, collection, ct);
         searcher.Report(Station.ReadTimestampChosen, collection, timestamp, 1);
-        var results = await timestamps.ReadAtFloorAsync(level, collection, timestamp, SearchAllAsync, ct);
-        var ranked = ranking.Rank(results, [.. searches.Select(s => s.Plan.Metric)], queries, offset, limit, ct);
+        var deferred = DeferredFields.Of(
+            output.Fields.Where(f => !f.IsPrimaryKey && f.Id != functions.Decay?.Field && f.Id != ranking.Grouping?.Key.Field.Id
+                && functions.Boosts?.Fields.Contains(f.Id) != true),
+            discarded: (searches.Sum(s => (long)s.Plan.TopK) - limit) * queries * (ranking.Grouping?.Size ?? 1));
+        var ranked = await timestamps.ReadAtFloorAsync(level, collection, timestamp, ReadAsync, ct);
         return times.Format(Searcher.Answer(collection, output, ranked, limit, rounding, ranking.Grouping));
 
-        // The first read fixes the timestamp of the others, so that no row is ranked by two of its versions.
-        async ValueTask<ImmutableArray<SearchResult>> SearchAllAsync(ReadAttempt at)
+        async ValueTask<SearchResult> ReadAsync(ReadAttempt at)
         {
-            (searches, timestamp, var isExact) = ([.. searches.Select(s => s with { Cut = at.Cut })], at.Guarantee, at.IsExact);
-            for (var i = 0; i < searches.Length; i++)
+            ImmutableArray<PreparedSearch> parts = [.. searches.Select(s => s with { Cut = at.Cut })];
+            return (deferred is null ? null : await deferred.TrySearchAsync(parts, early => RankAsync(early, at), retriever, ct))
+                ?? await RankAsync(parts, at);
+        }
+
+        // The first read fixes the timestamp of the others, so that no row is ranked by two of its versions.
+        async ValueTask<SearchResult> RankAsync(ImmutableArray<PreparedSearch> parts, ReadAttempt at)
+        {
+            var (guarantee, isExact) = (at.Guarantee, at.IsExact);
+            for (var i = 0; i < parts.Length; i++)
             {
-                if (searches[i].Rows is { } rows)
+                if (parts[i].Rows is { } rows)
                 {
-                    (var search, timestamp) = await rows.ReadAsync(searches[i], retriever, timestamp, isExact, ct);
-                    (searches, isExact) = (searches.SetItem(i, search), true);
+                    (var search, guarantee) = await rows.ReadAsync(parts[i], retriever, guarantee, isExact, ct);
+                    (parts, isExact) = (parts.SetItem(i, search), true);
                 }
             }
 
-            var first = await SearchAsync(searches[0], timestamp, isExact);
-            return [first, .. await SearchBudget.RunAllAsync(searches.Skip(1), s => SearchAsync(s, first.Snapshot, isAt: true))];
+            var first = await SearchAsync(parts[0], guarantee, isExact);
+            var others = await SearchBudget.RunAllAsync(parts.Skip(1), s => SearchAsync(s, first.Snapshot, isAt: true));
+            return ranking.Rank([first, .. others], [.. parts.Select(s => s.Plan.Metric)], queries, offset, limit, ct);
         }
 
         Task<SearchResult> SearchAsync(PreparedSearch s, Timestamp at, bool isAt) =>

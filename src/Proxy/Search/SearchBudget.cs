@@ -27,6 +27,8 @@ internal sealed class SearchBudget(ProxyOptions options)
         return results;
     }
 
+    public SearchBudget Copy() => new(options) { _bytes = Interlocked.Read(ref _bytes) };
+
     /// <summary>Called before parsing. The limits of one filter do not bound a request that has many.</summary>
     public void ChargeFilters(long textBytes) => Charge(ParsedBytesPerByte * textBytes);
 

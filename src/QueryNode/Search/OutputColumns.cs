@@ -3,6 +3,7 @@ using System.Text;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.QueryNode.Segments;
@@ -72,8 +73,8 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
             return [];
         }
 
-        // A FoundRow already has its key and tick, so only other fields need a fetch.
-        var runOf = fields.All(f => f == _key.Id || f == FieldId.Timestamp) ? _ => default : await segments.FetchAsync(rows, ct);
+        // A FoundRow already has its key, tick and address, so only other fields need a fetch.
+        var runOf = fields.All(f => f == _key.Id || SystemValueOf(f) is not null) ? _ => default : await segments.FetchAsync(rows, ct);
         var bytes = rows.Count <= FewRows ? Measure() : await view.RunAsync(node.Pool, isShort: false, Measure, ct);
         await node.Messages.EnterAsync(Check(rows.Count, bytes), ct);
         return rows.Count <= FewRows && bytes <= MessageRoom.SmallBytes
@@ -110,13 +111,22 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         return bytes;
     }
 
+    private static Func<FoundRow, long>? SystemValueOf(FieldId id) =>
+        id == FieldId.Timestamp ? row => (long)row.Tick.Value
+        : id == RowAddress.SegmentField ? row => row.Segment.Value
+        : id == RowAddress.RowField ? row => row.Row
+        : null;
+
     private Column ColumnOf(FieldId id, List<FoundRow> rows, Func<FoundRow, RowRun> runOf)
     {
-        if (id == _key.Id || id == FieldId.Timestamp)
+        if (id == _key.Id)
         {
-            return id == _key.Id
-                ? KeysOf(rows)
-                : new ScalarColumn<long>(id, DataType.Int64, rows.Select(r => (long)r.Tick.Value).ToArray());
+            return KeysOf(rows);
+        }
+
+        if (SystemValueOf(id) is { } valueOf)
+        {
+            return new ScalarColumn<long>(id, DataType.Int64, rows.Select(valueOf).ToArray());
         }
 
         var field = view.Schema.Find(id) ?? throw MiniMilvusException.Invalid(

@@ -122,6 +122,8 @@ internal static class QueryWire
         AddCut(r.Cut, wire.Cut);
         wire.Partitions.AddRange(r.Partitions.Select(p => p.Value));
         wire.OutputFields.AddRange(r.OutputFields.Select(f => f.Value));
+        wire.AddressSegments.AddRange(r.Addresses.Select(a => a.Segment.Value));
+        wire.AddressRows.AddRange(r.Addresses.Select(a => a.Row));
         if (r.Limit is { } limit)
         {
             wire.Limit = limit;
@@ -143,6 +145,7 @@ internal static class QueryWire
         Limit = r.HasLimit ? r.Limit : null,
         Offset = r.Offset,
         PageBytes = r.PageBytes,
+        Addresses = [.. r.AddressSegments.Zip(r.AddressRows, (segment, row) => new RowAddress(new SegmentId(segment), row))],
         CountOnly = r.CountOnly,
         IsExact = r.IsExact,
         IgnoreGrowing = r.IgnoreGrowing,

@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Proxy.Query;
+
+namespace MiniMilvus.Proxy.Search;
+
+/// <summary>
+/// The output fields that a hybrid search fetches after fusion, for its final rows only. Its searches return each candidate's
+/// <see cref="RowAddress"/> in their place.
+/// </summary>
+internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
+{
+    /// <summary>A second request pays off if the discarded candidates would carry about this much.</summary>
+    private const int SavedBytesMin = 32 << 10;
+
+    /// <summary>The assumed size of a text, document, array or sparse vector.</summary>
+    private const int VariableValueBytes = 1024;
+
+    /// <summary>Returns null if too little would be saved.</summary>
+    /// <param name="fields">The output fields that ranking does not need.</param>
+    /// <param name="discarded">The number of candidates beyond the final rows.</param>
+    public static DeferredFields? Of(IEnumerable<FieldSchema> fields, long discarded) =>
+        discarded * (double)fields.Sum(BytesOf) >= SavedBytesMin ? new DeferredFields([.. fields.Select(f => f.Id)]) : null;
+
+    /// <summary>Returns null if the searches must be repeated with their fields: a row has moved, or a query node is too old.</summary>
+    /// <param name="rank">Runs the searches at one timestamp and fuses their hits.</param>
+    public async ValueTask<SearchResult?> TrySearchAsync(ImmutableArray<PreparedSearch> searches,
+        Func<ImmutableArray<PreparedSearch>, ValueTask<SearchResult>> rank, Retriever retriever, CancellationToken ct)
+    {
+        ImmutableArray<FieldId> early = [.. searches[0].Fields.Except(fields), RowAddress.SegmentField, RowAddress.RowField];
+        var budget = searches[0].Budget.Copy(); // The results of a failed attempt are not kept.
+        try
+        {
+            searches = [.. searches.Select(s => s with { Fields = early, Budget = budget })];
+            return await TryFetchAsync(await rank(searches), searches, retriever, ct);
+        }
+        catch (MiniMilvusException e) when (e.Reason is ErrorReason.FieldNotFound or ErrorReason.NotRetained)
+        {
+            return null;
+        }
+    }
+
+    private static long BytesOf(FieldSchema field) => field.Type switch
+    {
+        DataType.FloatVector => sizeof(float) * field.Dim,
+        DataType.VarChar when field.MaxLength is > 0 and < VariableValueBytes => field.MaxLength,
+        DataType.VarChar or DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector => VariableValueBytes,
+        _ => sizeof(long),
+    };
+
+    private async ValueTask<SearchResult?> TryFetchAsync(
+        SearchResult ranked, ImmutableArray<PreparedSearch> searches, Retriever retriever, CancellationToken ct)
+    {
+        var (collection, addresses) = (searches[0].Collection, RowAddress.AllOf(ranked.Columns));
+        if (addresses.Length == 0)
+        {
+            var empty = fields.Select(id => collection.Schema.Find(id)!).Select(f => ColumnTypes.Of(f).NewBuilder(f, 0).Build());
+            return ranked with { Columns = ranked.Columns.AddRange(empty) };
+        }
+
+        var fetched = await retriever.RetrieveAsync(collection, new RetrieveRequest
+        {
+            Collection = collection.Id,
+            Channels = collection.Channels,
+            Partitions = [.. searches.SelectMany(s => s.Partitions.IsEmpty ? [PartitionId.All] : s.Partitions).Distinct()],
+            Addresses = [.. addresses.Distinct()],
+            Limit = addresses.Length, // An older node ignores the addresses, and reads this many keys before it fails.
+            OutputFields = [collection.Schema.PrimaryKey.Id, RowAddress.SegmentField, RowAddress.RowField, .. fields],
+            Guarantee = ranked.Snapshot,
+            IsExact = true,
+            Cut = searches[0].Cut,
+        }, ct);
+        var positions = RowAddress.AllOf(fetched.Columns).Index().ToDictionary(found => found.Item, found => found.Index);
+        var rows = new int[addresses.Length];
+        for (var i = 0; i < rows.Length; i++)
+        {
+            if (!positions.TryGetValue(addresses[i], out rows[i])
+                || RowBatch.KeyOf(fetched.Columns[0], rows[i]) != RowBatch.KeyOf(ranked.Keys, i))
+            {
+                return null;
+            }
+        }
+
+        var columns = fetched.Columns[^fields.Length..];
+        searches[0].Budget.Charge(columns.Sum(c => rows.Sum(c.EncodedBytesAt))); // Before copying: many queries may share a row.
+        return ranked with { Columns = ranked.Columns.AddRange(columns.Select(c => c.Take(rows))) };
+    }
+}
