@@ -1,6 +1,9 @@
 using System.Text;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Sealed;
 
@@ -20,24 +23,26 @@ internal sealed class SealedKeys
     public SealedKeys(Column column, ReadOnlyMemory<long>? ticks = null)
     {
         _column = column;
-        var byAge = Comparer<int>.Create(
-            (a, b) => ticks is { } t && t.Span[a] != t.Span[b] ? ((ulong)t.Span[a]).CompareTo((ulong)t.Span[b]) : a.CompareTo(b));
-        _order = new int[column.Count];
-        for (var i = 0; i < _order.Length; i++)
+        _order = Enumerable.Range(0, column.Count).ToArray();
+        if (ticks is { } unordered)
         {
-            _order[i] = i;
+            // The sort by key is stable, so it keeps this order among the rows of a key.
+            KeySort.Sort(new ScalarColumn<long>(FieldId.Timestamp, DataType.Int64, unordered), _order);
         }
 
         switch (column)
         {
             case ScalarColumn<long> numbers:
                 _numbers = numbers.Values.ToArray();
-                if (!IsSorted(_numbers))
+                if (ticks is not null || !IsSorted(_numbers))
                 {
-                    Array.Sort(_numbers, _order);
+                    KeySort.Sort(column, _order);
+                    var values = numbers.Values.Span;
+                    for (var i = 0; i < _order.Length; i++)
+                    {
+                        _numbers[i] = values[_order[i]];
+                    }
                 }
-
-                SortTies(byAge);
 
                 // Build the Bloom filter only if the keys fill less than half of their range.
                 if (_numbers.Length > 0 && unchecked((ulong)(_numbers[^1] - _numbers[0])) >= 2UL * (ulong)_numbers.Length)
@@ -48,12 +53,7 @@ internal sealed class SealedKeys
                 break;
             case StringColumn texts:
                 _column = texts.Pack();
-                var values = _column.Packed!;
-                Array.Sort(_order, (a, b) =>
-                {
-                    var byKey = values[a].Span.SequenceCompareTo(values[b].Span);
-                    return byKey != 0 ? byKey : byAge.Compare(a, b);
-                });
+                KeySort.Sort(_column, _order);
                 _filter = new KeyBloomFilter(KeyBloomFilter.HashesOf(_column));
                 break;
             default:
@@ -78,6 +78,8 @@ internal sealed class SealedKeys
     /// <summary>Rows in key order.</summary>
     public ReadOnlySpan<int> Order => _order;
 
+    public ReadOnlyMemory<int> OrderMemory => _order;
+
     public long Bytes => (12L * _numbers.Length) + (_numbers.Length == 0 ? 4L * _order.Length : 0) + (_filter?.Bytes ?? 0);
 
     /// <summary>The number of lookups that needed a binary search, as a measure of the cost of deletes.</summary>
@@ -89,7 +91,7 @@ internal sealed class SealedKeys
     /// <summary>The range of <see cref="Order"/> that holds a key's rows.</summary>
     public (int First, int End) Find(PrimaryKey primaryKey)
     {
-        var key = new Key(primaryKey.Number, primaryKey.Text is { } text ? Encoding.UTF8.GetBytes(text) : []);
+        var key = primaryKey.Text is { } text ? new EncodedKey(Encoding.UTF8.GetBytes(text)) : new EncodedKey(primaryKey.Number);
         var hash = primaryKey.Text is null ? KeyBloomFilter.HashOf(key.Number) : KeyBloomFilter.HashOf(key.Utf8);
         if (_order.Length == 0 || _filter?.MayHave(hash) == false || Compare(0, key) > 0 || Compare(_order.Length - 1, key) < 0)
         {
@@ -101,7 +103,7 @@ internal sealed class SealedKeys
         return first == _order.Length || Compare(first, key) != 0 ? (first, first) : (first, FirstAtOrAbove(key, first, skipEqual: true));
     }
 
-    private int FirstAtOrAbove(Key key, int low, bool skipEqual)
+    private int FirstAtOrAbove(EncodedKey key, int low, bool skipEqual)
     {
         for (var high = _order.Length; low < high;)
         {
@@ -113,30 +115,8 @@ internal sealed class SealedKeys
         return low;
     }
 
-    private int Compare(int position, Key key) =>
+    private int Compare(int position, EncodedKey key) =>
         _numbers.Length > 0
             ? _numbers[position].CompareTo(key.Number)
             : _column.BytesAt(_order[position]).Span.SequenceCompareTo(key.Utf8);
-
-    // Orders the rows of each key oldest first, because Array.Sort is not stable.
-    private void SortTies(IComparer<int> byAge)
-    {
-        for (var first = 0; first < _numbers.Length;)
-        {
-            var end = first + 1;
-            while (end < _numbers.Length && _numbers[end] == _numbers[first])
-            {
-                end++;
-            }
-
-            if (end - first > 1)
-            {
-                Array.Sort(_order, first, end - first, byAge);
-            }
-
-            first = end;
-        }
-    }
-
-    private readonly record struct Key(long Number, byte[] Utf8);
 }
