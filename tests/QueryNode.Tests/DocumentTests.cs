@@ -48,18 +48,29 @@ public sealed class DocumentTests
     }
 
     [Fact]
+    public void Forty_keys_stay_indexed_while_they_are_in_use()
+    {
+        var indexes = new ValueIndexes(fullness: () => 0);
+        IndexedValue[] keys = [.. Enumerable.Range(0, 40).Select(i => KeyOf($"key{i}"))];
+        Assert.All(keys, key => Assert.True(indexes.Use([key], TimeSpan.Zero)));
+        Assert.False(indexes.Use([keys[39]], ValueIndexes.IdleMax / 2));
+        Assert.True(indexes.Use([keys[0]], ValueIndexes.IdleMax));
+        Assert.Equal([keys[0], keys[39]], indexes.All.Select(index => index.Key));
+    }
+
+    [Fact]
     public void New_keys_replace_only_indexes_that_are_idle()
     {
         var indexes = new ValueIndexes(fullness: () => 0);
-        IndexedValue[] keys = [.. Enumerable.Range(0, 100).Select(i => KeyOf($"key{i}"))];
+        IndexedValue[] keys = [.. Enumerable.Range(0, 300).Select(i => KeyOf($"key{i}"))];
         Assert.False(indexes.Use([KeyOf("id")], TimeSpan.Zero));
         Assert.True(indexes.Use(keys, TimeSpan.Zero));
-        Assert.False(indexes.Use([keys[0], keys[99]], ValueIndexes.IdleMin / 2));
+        Assert.False(indexes.Use([keys[0], keys[^1]], ValueIndexes.IdleMin / 2));
         Assert.Equal(keys[..ColumnPredicate.KeysMax], indexes.All.Select(index => index.Key));
 
-        indexes.Use([keys[99]], ValueIndexes.IdleMin);
-        indexes.Use([keys[99]], ValueIndexes.IdleMin);
-        Assert.Equal([keys[0], keys[99]], indexes.All.Select(index => index.Key));
+        indexes.Use([keys[^1]], ValueIndexes.IdleMin);
+        indexes.Use([keys[^1]], ValueIndexes.IdleMin);
+        Assert.Equal([keys[0], keys[^1]], indexes.All.Select(index => index.Key));
     }
 
     [Theory]

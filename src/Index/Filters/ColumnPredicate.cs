@@ -18,7 +18,7 @@ namespace MiniMilvus.Index.Filters;
 public sealed class ColumnPredicate
 {
     /// <summary>The most fields and JSON paths that are indexed on first use, for a filter or a shard.</summary>
-    internal const int KeysMax = 32;
+    internal const int KeysMax = 256;
 
     private readonly FilterExpression _filter;
     private readonly PredicateNode _root;
@@ -27,6 +27,8 @@ public sealed class ColumnPredicate
         (_filter, _root) = (filter, PredicateCompiler.Compile(filter, isNegated: false));
 
     internal PredicateNode Root => _root;
+
+    internal KeyBounds KeyBounds => field ??= new KeyBounds(_filter, _root);
 
     /// <summary>The fields and JSON paths whose scalar indexes the filter can use.</summary>
     internal IndexedValue[] Keys => field ??= [.. KeysOf(_root).Distinct().Take(KeysMax)];

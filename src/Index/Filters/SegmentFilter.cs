@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Values;
@@ -36,6 +37,11 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
     /// <summary>A condition is wide if enough rows of a sample match.</summary>
     private const int SampleRows = 64, SampleMatchesMin = 16;
 
+    /// <summary>Testing a single row costs as much as scanning this many.</summary>
+    private const int SingleTestCost = 4;
+
+    private const int SampleRowsMax = 1024;
+
     /// <summary>A deferred condition costs this many tests for each row that the read wants, including the rows that fail.</summary>
     private const int TestsPerWantedRow = 32;
 
@@ -56,6 +62,41 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
             blocks.Sum(leaf.CostOf) + (rows / IndexSpeedup) + Math.Max(0, rows - last.End),
         _ => rows,
     };
+
+    /// <summary>
+    /// Like <see cref="Apply"/>, for a read that enforces the key bounds itself and stops at its limit. Unlike a vector search, it can
+    /// defer a narrow condition too, if finding the wanted rows one by one is cheaper than a scan.
+    /// </summary>
+    public Func<int, bool>? ApplyInKeyOrder(KeyBounds bounds, BitSet rows, long wanted)
+    {
+        ImmutableArray<PredicateNode> deferred = [];
+        IEnumerable<PredicateNode> comparisons = bounds.Comparisons;
+        foreach (PredicateNode part in CheapestFirst([.. bounds.Others], rows))
+        {
+            long cost = IsSlow(part) ? Math.Min(CostOf(part, segment, rows.Length), rows.Count()) : 0;
+            bool isScan = cost > rows.Length / ColumnarSpeedup;
+
+            // With SingleTestCost matches in a sample of this size, both ways cost the same.
+            int sample = (int)Math.Min(cost / (wanted + SampleRows), SampleRowsMax);
+            if (isScan && sample >= SingleTestCost && CanTestSingly(part)
+                && HasMatches(new AndOrNode(deferred.Add(part), isAnd: true), rows, sample, SingleTestCost))
+            {
+                deferred = deferred.Add(part);
+                continue;
+            }
+
+            if (isScan)
+            {
+                foreach (PredicateNode comparison in comparisons) Narrow(comparison, rows); // Cheaper than testing rows out of range.
+                comparisons = [];
+            }
+
+            Narrow(part, rows);
+        }
+
+        var test = new AndOrNode(deferred, isAnd: true);
+        return deferred.IsEmpty ? null : row => Matches(test, row);
+    }
 
     /// <summary>Clears the bits of the rows that do not match.</summary>
     /// <param name="wanted">How many rows the read returns, or null if it needs all matches.</param>
@@ -79,12 +120,21 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         ? parts
         : [.. parts.OrderBy(part => CostOf(part, segment, rows.Length) * (part.IsRowWise ? ColumnarSpeedup : 1))];
 
-    private bool IsWide(PredicateNode node, BitSet rows)
+    private static bool IsSlow(PredicateNode node) =>
+        node is AndOrNode both ? both.Parts.Any(IsSlow) : node.IsRowWise || node is IndexedNode { Key.Field.Type: DataType.VarChar };
+
+    /// <summary>False for text matching, which would analyze the row instead of using its postings.</summary>
+    private static bool CanTestSingly(PredicateNode node) =>
+        node is AndOrNode both ? both.Parts.All(CanTestSingly) : node.IsRowWise || node is IndexedNode or FieldNullNode;
+
+    private bool IsWide(PredicateNode node, BitSet rows) => HasMatches(node, rows, SampleRows, SampleMatchesMin);
+
+    private bool HasMatches(PredicateNode node, BitSet rows, int sample, int matchesMin)
     {
         // The positions are random, because values often repeat with a period.
         var random = new Random(rows.Length);
-        return Enumerable.Range(0, SampleRows).Select(_ => rows.NextSet(random.Next(rows.Length))).Distinct()
-            .Count(row => row >= 0 && Matches(node, row)) >= SampleMatchesMin;
+        return Enumerable.Range(0, sample).Select(_ => rows.NextSet(random.Next(rows.Length))).Distinct()
+            .Where(row => row >= 0 && Matches(node, row)).Skip(matchesMin - 1).Any();
     }
 
     private bool Matches(PredicateNode node, int row)

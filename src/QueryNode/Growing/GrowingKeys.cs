@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Growing;
 
@@ -11,6 +13,7 @@ internal sealed class GrowingKeys
     public const int None = -1;
     private readonly NumberRows _newestByNumber = new();
     private int[] _previous = new int[256];
+    private ImmutableDictionary<int, int[]> _orderByBlock = ImmutableDictionary<int, int[]>.Empty;
 
     /// <summary>Rows must be added in order, before they are published.</summary>
     public void Add(PrimaryKey key, int row)
@@ -31,6 +34,20 @@ internal sealed class GrowingKeys
 
     /// <summary>The previous row with the same key.</summary>
     public int PreviousRow(int row) => Volatile.Read(ref _previous)[row];
+
+    /// <summary>The rows of a block in key order. Queries sort a block on first use and after it has grown; inserts never do.</summary>
+    public int[] OrderOf(int firstRow, Column keys)
+    {
+        if (Volatile.Read(ref _orderByBlock).TryGetValue(firstRow, out var known) && known.Length == keys.Count)
+        {
+            return known;
+        }
+
+        var order = Enumerable.Range(0, keys.Count).ToArray();
+        KeySort.Sort(keys, order);
+        ImmutableInterlocked.Update(ref _orderByBlock, orders => orders.SetItem(firstRow, order));
+        return order;
+    }
 
     // The runtime's hash is randomized, so clients cannot choose keys that collide.
     private static long NumberOf(PrimaryKey key) =>

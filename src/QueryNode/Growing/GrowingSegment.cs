@@ -243,6 +243,8 @@ internal sealed class GrowingSegment : Segment
         return block.Rows.KeyAt(row - block.FirstRow);
     }
 
+    public override ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys) => _keys.OrderOf(firstRow, keys);
+
     public override void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
     {
         var published = Rows; // Keys are indexed before their rows are published.

@@ -19,6 +19,11 @@ internal sealed class ValueIndexes(Func<double> fullness)
     /// <summary>Only an index that is unused for this long gives way to another, so many keys cannot cause endless rebuilds.</summary>
     public static readonly TimeSpan IdleMin = TimeSpan.FromMinutes(1);
 
+    /// <summary>Every index adds work to inserts, so a shard with more than <see cref="FewKeys"/> drops those unused this long.</summary>
+    public static readonly TimeSpan IdleMax = TimeSpan.FromHours(1);
+
+    private const int FewKeys = 32;
+
     private readonly List<(IndexedValue Key, TimeSpan UsedAt)> _used = [];
 
     public ImmutableArray<IndexedValue> Declared { get; set; } = [];
@@ -47,7 +52,8 @@ internal sealed class ValueIndexes(Func<double> fullness)
         }
 
         var isFull = _used.Count == ColumnPredicate.KeysMax || fullness() >= 1;
-        return (isFull && _used.RemoveAll(use => now - use.UsedAt >= IdleMin) > 0) || hasChanged;
+        var idle = isFull ? IdleMin : IdleMax;
+        return ((isFull || _used.Count > FewKeys) && _used.RemoveAll(use => now - use.UsedAt >= idle) > 0) || hasChanged;
     }
 
     /// <summary>The declared keys: those with a scalar index, and the partition and clustering keys.</summary>

@@ -245,6 +245,8 @@ internal sealed class SealedSegment : Segment
 
     public override PrimaryKey KeyOf(int row) => _points.KeyAt(row);
 
+    public override ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys) => _keys.OrderMemory;
+
     public override void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
     {
         insertedBefore = insertedBefore <= RowsUntil ? insertedBefore : RowsUntil.Plus(1);

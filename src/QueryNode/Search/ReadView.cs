@@ -83,6 +83,8 @@ internal sealed class ReadView : ISegmentSource
 
     public FilterExpression? Filter => _filter?.Expression;
 
+    public KeyBounds? KeyBounds => _filter?.Predicate.KeyBounds;
+
     /// <inheritdoc cref="ColumnPredicate.Keys"/>
     public IndexedValue[] FilterKeys => _filter?.Predicate.Keys ?? [];
 
@@ -194,6 +196,10 @@ internal sealed class ReadView : ISegmentSource
         FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, long? wanted, CancellationToken ct) =>
         FindRows(_filter?.Predicate, searched, keys, wanted, ct);
 
+    /// <summary>The visible rows of a segment, for a read that applies <see cref="KeyBounds"/> itself.</summary>
+    public VisibleRows FindRowsForKeyOrder(Segment segment, long wanted, CancellationToken ct) => VisibleRows.At(
+        segment, TimestampOf(segment.Id), _filter?.Predicate, Expired, among: null, wanted, _filter?.OnScanned, isInKeyOrder: true, ct);
+
     /// <summary>The visible rows that have a vector in the field, regardless of the filter.</summary>
     public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) =>
         FindRows(predicate: null, searched, keys: null, wanted: null, ct);
@@ -226,7 +232,7 @@ internal sealed class ReadView : ISegmentSource
         foreach (var segment in Segments)
         {
             var keyRows = keys is { } some ? RowsOf(segment, some, ct) : null;
-            var visible = VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, keyRows, wanted, _filter?.OnScanned, ct);
+            var visible = VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, keyRows, wanted, _filter?.OnScanned, ct: ct);
             if (visible.Rows > 0)
             {
                 found.Add(searched is { IsNullable: true } ? visible.With(searched.Id) : visible);

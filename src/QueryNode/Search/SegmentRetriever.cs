@@ -1,23 +1,19 @@
 using System.Collections.Immutable;
-using System.Text;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.QueryNode.Sealed;
+using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
 /// Runs a scalar query: orders the rows by primary key, keeps the newest row of each key, and applies the offset and limit. If the filter
-/// lists primary keys, they are looked up directly. Otherwise a sealed segment is read in key order up to the limit, where that is cheaper
-/// than sorting. All other visible rows are sorted in batches.
+/// lists primary keys, they are looked up directly. Otherwise the segments are merged in key order, from the filter's lower
+/// bound up to the limit.
 /// </summary>
 internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, ISegmentSource segments, ReadServices node)
 {
-    /// <summary>A scan collects at least this many rows before it sorts them and discards those beyond the limit.</summary>
-    private const int SortBatchRowsMin = 64;
-
     /// <summary>Visiting this many rows in key order takes as long as sorting one.</summary>
     private const int SortCostFactor = 16;
 
@@ -42,17 +38,22 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
                 view.Earliest);
         }
 
-        var rows = new List<FoundRow>();
+        var (rows, isSorted) = (new List<FoundRow>(), false);
         await segments.VisitAsync(_keys, (part, token) => RunAsync(part, () =>
         {
             var found = _keys is null ? Scan(part, token) : LookUp(part, token);
             lock (rows)
             {
+                isSorted = _keys is null && rows.Count == 0 && request.PageBytes == 0; // Then the scan's result is final.
                 rows.AddRange(found);
                 return rows.Count > 2 * _keyLimit ? KeepSmallestKeys(rows) : 0;
             }
         }, token), ct);
-        _ = rows.Count <= OutputColumns.FewRows ? KeepSmallestKeys(rows) : await node.Pool.RunAsync(() => KeepSmallestKeys(rows), ct);
+        if (!isSorted)
+        {
+            _ = rows.Count <= OutputColumns.FewRows ? KeepSmallestKeys(rows) : await node.Pool.RunAsync(() => KeepSmallestKeys(rows), ct);
+        }
+
         if (rows.Count > node.Options.RetrieveRowsMax)
         {
             throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
@@ -72,57 +73,68 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         .. part.Segments.SelectMany(segment => part.RowsOf(segment, _keys!.Value, ct), FoundRow.Of).Where(row => row.Tick > part.Expired),
     ];
 
-    /// <summary>Returns the visible rows of the smallest <see cref="_keyLimit"/> keys, and possibly others.</summary>
+    /// <summary>Returns the smallest <see cref="_keyLimit"/> keys, each with its newest row or, in a paged scan, all its rows.</summary>
     private List<FoundRow> Scan(ReadView part, CancellationToken ct)
     {
-        var found = new List<FoundRow>();
-        var rowsMax = Math.Max(SortBatchRowsMin, 4 * _keyLimit);
-        PrimaryKey? last = null; // Once enough keys are known, no larger one is needed.
-        byte[] lastText = [];
-        foreach (var visible in part.FindVisibleRows(searched: null, keys: null, _keyLimit, ct))
+        var cursors = new PriorityQueue<KeyCursor, EncodedKey>(OpenCursors(part, ct).Where(c => c.MoveNext()).Select(c => (c, c.Key)));
+        var (found, keys, last) = (new List<FoundRow>(), 0L, default(EncodedKey));
+        while (cursors.TryPeek(out var cursor, out var key))
         {
             ct.ThrowIfCancellationRequested();
-            if (visible.Segment is SealedSegment segment && IsKeyOrderCheaper(visible.Count, segment.Rows, _keyLimit))
+            var isNewKey = keys == 0 || key.CompareTo(last) != 0;
+            if (isNewKey && keys == _keyLimit)
             {
-                AddInKeyOrder(visible, segment, last, found);
-                TrimIfFull();
-                continue;
+                break;
             }
 
-            foreach (var run in visible.Segment.Runs(visible.Rows))
+            if (cursor.Visible.Recheck?.Invoke(cursor.Row) != false)
             {
-                var keys = run.Find(view.Schema.PrimaryKey.Id)!;
-                var numbers = keys is ScalarColumn<long> column ? column.Values.Span[..run.Rows] : default;
-                if (last is { Text: null } bound && !numbers.ContainsAnyInRange(long.MinValue, bound.Number))
+                var row = FoundRow.Of(cursor.Visible.Segment, cursor.Row);
+                (keys, last) = (isNewKey ? keys + 1 : keys, key);
+                if (isNewKey || request.PageBytes > 0)
                 {
-                    continue;
+                    found.Add(row);
                 }
-
-                for (var row = visible.Next(run.FirstRow); row < run.FirstRow + run.Rows; row = visible.Next(row + 1))
+                else if (row.LogOrder.CompareTo(found[^1].LogOrder) > 0)
                 {
-                    var isNeeded = last is null || (numbers.IsEmpty
-                        ? keys.BytesAt(row - run.FirstRow).Span.SequenceCompareTo(lastText) <= 0
-                        : numbers[row - run.FirstRow] <= last.Value.Number);
-                    if (isNeeded && visible.Recheck?.Invoke(row) != false)
-                    {
-                        found.Add(FoundRow.Of(visible.Segment, row));
-                        TrimIfFull();
-                    }
+                    found[^1] = row;
                 }
             }
+
+            _ = cursor.MoveNext() ? cursors.DequeueEnqueue(cursor, cursor.Key) : cursors.Dequeue();
         }
 
         return found;
+    }
 
-        void TrimIfFull()
+    private IEnumerable<KeyCursor> OpenCursors(ReadView part, CancellationToken ct)
+    {
+        var allRows = Math.Max(1, part.Segments.Sum(s => (long)s.Rows));
+        foreach (var segment in part.Segments)
         {
-            if (found.Count >= rowsMax)
+            var share = 1 + (_keyLimit * segment.Rows / allRows); // The rows that it is expected to contribute.
+            var visible = part.FindRowsForKeyOrder(segment, share, ct);
+            var usesKeyOrder = IsKeyOrderCheaper(visible.Count, segment.Rows, share);
+            foreach (var run in segment.Runs(visible.Rows).Where(r => visible.Allowed?.Count(r.FirstRow, r.Rows) != 0))
             {
-                last = KeepSmallestKeys(found) == _keyLimit ? found[^1].Key : null;
-                lastText = Encoding.UTF8.GetBytes(last?.Text ?? "");
-                rowsMax = Math.Max(rowsMax, 2L * found.Count);
+                ct.ThrowIfCancellationRequested();
+                var keys = run.Find(view.Schema.PrimaryKey.Id)!;
+                var order = usesKeyOrder ? segment.KeyOrderOf(run.FirstRow, keys) : SortVisibleRows(visible, run, keys);
+                yield return new KeyCursor(visible, run.FirstRow, keys, order, part.KeyBounds);
             }
         }
+    }
+
+    private static int[] SortVisibleRows(VisibleRows visible, RowRun run, Column keys)
+    {
+        var rows = new int[visible.Allowed?.Count(run.FirstRow, run.Rows) ?? run.Rows];
+        for (int i = 0, row = run.FirstRow; i < rows.Length; i++, row++)
+        {
+            rows[i] = (row = visible.Next(row)) - run.FirstRow;
+        }
+
+        KeySort.Sort(keys, rows);
+        return rows;
     }
 
     /// <summary>Whether walking the key index finds the first keys faster than sorting the visible rows.</summary>
@@ -147,28 +159,5 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
 
         found.RemoveRange(kept, found.Count - kept);
         return keys;
-    }
-
-    private void AddInKeyOrder(VisibleRows visible, SealedSegment segment, PrimaryKey? until, List<FoundRow> found)
-    {
-        long keys = 0;
-        PrimaryKey? last = null;
-        foreach (var row in segment.Keys.Order)
-        {
-            if (!visible.Contains(row) || visible.Recheck?.Invoke(row) == false)
-            {
-                continue;
-            }
-
-            var key = segment.KeyOf(row);
-            keys += key == last ? 0 : 1;
-            last = key;
-            if (keys > _keyLimit || (until is { } upperBound && key.CompareTo(upperBound) > 0))
-            {
-                return;
-            }
-
-            found.Add(FoundRow.Of(segment, row));
-        }
     }
 }

@@ -29,8 +29,10 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
     /// <param name="expired">Rows inserted at or before this timestamp have expired. Zero means none.</param>
     /// <param name="among">If given, only these rows are considered. They must have been inserted at or before T.</param>
     /// <param name="wanted">The number of rows that the read returns. If given, the caller must apply <see cref="Recheck"/>.</param>
+    /// <param name="isInKeyOrder">If set, the caller must also apply the filter's <see cref="KeyBounds"/>.</param>
     public static VisibleRows At(Segment segment, Timestamp at, ColumnPredicate? filter, Timestamp expired = default,
-        List<int>? among = null, long? wanted = null, Action<long>? onScanned = null, CancellationToken ct = default)
+        List<int>? among = null, long? wanted = null, Action<long>? onScanned = null, bool isInKeyOrder = false,
+        CancellationToken ct = default)
     {
         var rows = segment.RowsAt(at);
         var allowed = among is null ? segment.InsertedAt(at) : new BitSet(rows);
@@ -59,14 +61,14 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
         }
 
         allowed = segment.Deletes.Exclude(allowed, rows, at);
-        if (filter is null)
+        if (filter is null || (isInKeyOrder && filter.KeyBounds.Others.Count == 0))
         {
             return new VisibleRows(segment, rows, allowed);
         }
 
         allowed = allowed?.Clone() ?? new BitSet(rows, true); // The delete mask shares its bitmap.
         var plan = new SegmentFilter(segment, seed: at.Value ^ ((ulong)segment.Id.Value << 32), ct);
-        var recheck = plan.Apply(filter, allowed, wanted);
+        var recheck = isInKeyOrder ? plan.ApplyInKeyOrder(filter.KeyBounds, allowed, wanted ?? rows) : plan.Apply(filter, allowed, wanted);
         onScanned?.Invoke(plan.RowsScanned);
         return new VisibleRows(segment, rows, allowed) { Recheck = recheck };
     }

@@ -92,6 +92,9 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
     /// </summary>
     public abstract void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows);
 
+    /// <summary>The rows of a run in key order, relative to its first row. They may include later rows of its key column.</summary>
+    public abstract ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys);
+
     /// <summary>Enumerates the first <paramref name="rows"/> rows in order, as runs of consecutive rows that are stored together.</summary>
     public abstract IEnumerable<RowRun> Runs(int rows);
 

@@ -1,0 +1,72 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Unicode;
+using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+
+namespace MiniMilvus.Index.Filters;
+
+internal readonly record struct KeyBound(EncodedKey Key, bool IsInclusive);
+
+/// <summary>
+/// Splits a filter into a range of primary keys and the other conditions. A query iterator asks for <c>(filter) and id &gt; last</c>,
+/// so its page starts at a position that a binary search finds.
+/// </summary>
+internal sealed class KeyBounds
+{
+    private readonly List<PredicateNode> _comparisons = [], _others = [];
+
+    /// <param name="root">The compiled form of the filter.</param>
+    public KeyBounds(FilterExpression filter, PredicateNode root) => Add(filter, root);
+
+    public KeyBound? Lower { get; private set; }
+
+    public KeyBound? Upper { get; private set; }
+
+    /// <summary>The conditions that all hold exactly if a key is within the bounds.</summary>
+    public IReadOnlyList<PredicateNode> Comparisons => _comparisons;
+
+    /// <summary>The remaining conditions, which must all hold too.</summary>
+    public IReadOnlyList<PredicateNode> Others => _others;
+
+    private void Add(FilterExpression filter, PredicateNode node)
+    {
+        if (filter is AndFilter all)
+        {
+            for (int i = 0; i < all.Parts.Length; i++) Add(all.Parts[i], ((AndOrNode)node).Parts[i]);
+            return;
+        }
+
+        bool isBound = filter is CompareFilter f
+            && (TryTighten(f.Left, f.Operator, f.Right) || TryTighten(f.Right, PredicateCompiler.Mirror(f.Operator), f.Left));
+        (isBound ? _comparisons : _others).Add(node);
+    }
+
+    private bool TryTighten(FilterOperand left, CompareOperator op, FilterOperand right)
+    {
+        if (op == CompareOperator.NotEqual || left is not FieldOperand { Field: { IsPrimaryKey: true } field }
+            || right is not ConstantOperand constant || Encode(field, constant.Value) is not { } key) return false;
+
+        var bound = new KeyBound(key, IsInclusive: op is not (CompareOperator.Less or CompareOperator.Greater));
+        if (op is not (CompareOperator.Less or CompareOperator.LessOrEqual)) Lower = Tighter(Lower, bound, direction: 1);
+        if (op is not (CompareOperator.Greater or CompareOperator.GreaterOrEqual)) Upper = Tighter(Upper, bound, direction: -1);
+        return true;
+    }
+
+    private static KeyBound Tighter(KeyBound? known, KeyBound added, int direction) =>
+        known is { } bound && direction * bound.Key.CompareTo(added.Key) is var order && (order > 0 || (order == 0 && added.IsInclusive))
+            ? bound
+            : added;
+
+    /// <summary>Null for a constant that cannot be a key, such as 1.5 or half of a surrogate pair.</summary>
+    private static EncodedKey? Encode(FieldSchema field, FilterValue value)
+    {
+        if (field.Type == DataType.Int64) return value.Kind == FilterValueKind.Int ? new EncodedKey(value.Int) : null;
+        var bytes = new byte[Encoding.UTF8.GetByteCount(value.Text)];
+        return value.Kind == FilterValueKind.Text
+            && Utf8.FromUtf16(value.Text, bytes, out _, out _, replaceInvalidSequences: false) == OperationStatus.Done
+            ? new EncodedKey(bytes)
+            : null;
+    }
+}
