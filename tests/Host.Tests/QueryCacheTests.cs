@@ -103,6 +103,14 @@ public sealed class QueryCacheTests : IDisposable
         Assert.Equal(HealthLevel.Ok, check.Describe("", default).Level);
     }
 
+    [Theory]
+    [InlineData(250, 0, 12, true), InlineData(750, 200, 12, true), InlineData(250, 200, 11, false), InlineData(950, 40, 100, false)]
+    public void Doctor_warns_of_a_thrashing_cache_but_not_of_a_filling_or_busy_one(int hits, int evictions, int fetchedMiB, bool warns)
+    {
+        var cache = new CacheStatistics(hits, 1000 - hits, 1000, fetchedMiB << 20, 0, 4 << 20, 4 << 20, evictions, 0, HasDisk: true, false);
+        Assert.Equal(warns ? HealthLevel.Warning : HealthLevel.Ok, new CacheCheck(Options, null!).Describe("", cache).Level);
+    }
+
     private static string? Open(HostOptions options, OwnedResources owned) =>
         ((Storage.Disk.RealDisk?)new QueryCache(options, new Folders(), owned, NullLogger.Instance).OpenDisk())?.Root;
 }

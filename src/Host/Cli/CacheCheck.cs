@@ -48,9 +48,18 @@ internal sealed class CacheCheck(HostOptions options, IClusterPeers peers)
                 HealthFinding.Warning(what, $"{found}; the disk is failing", "a writable disk", "see the node's log for the error"),
             { HasDisk: true, DiskBytesMax: 0 } =>
                 HealthFinding.Warning(what, $"{found}; the disk is nearly full", "free space", "free some, or change Cache:Folder"),
+            _ when IsThrashing(cache) => HealthFinding.Warning(what, $"{found}; the cache is thrashing", "a working set that fits",
+                "raise Cache:DiskBytesMax, add query nodes, or release unused collections"),
             _ => HealthFinding.Ok(what, found),
         };
     }
+
+    /// <summary>
+    /// A cache that is still filling also misses, so it must have fetched its size several times. Evictions count too, because hits on
+    /// small files can hide repeated downloads of large ones.
+    /// </summary>
+    private static bool IsThrashing(CacheStatistics cache) => cache.HasDisk && cache.FetchedBytes / 3 >= cache.DiskBytesMax
+        && (cache.Misses > cache.Hits || 10 * cache.Evictions > cache.Hits + cache.Misses);
 
     public static string HowToReach(NodeSession node) => node.Address.Length > 0
         ? "pass the deployment's RoleSecret and InternalTls settings"
