@@ -28,6 +28,9 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
     /// <summary>Up to this many hits are allocated at once, and checked for duplicates without a hash set.</summary>
     private const int FewHits = 16;
 
+    /// <summary>Up to this many hits are kept in order as they arrive, which costs less than sorting at each refresh.</summary>
+    private const int InsertionSortHitsMax = 128;
+
     /// <summary>The largest inner product of two unit vectors, allowing for rounding.</summary>
     private const float UnitProductMax = 1.000002f;
 
@@ -64,9 +67,15 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
             return;
         }
 
-        _isSorted = _isSorted && (_hits.Count == 0 || Compare(_hits[^1], hit) <= 0);
+        var position = _hits.Count;
+        while (_isSorted && position > 0 && Compare(_hits[position - 1], hit) > 0)
+        {
+            _isSorted = _hits.Count <= InsertionSortHitsMax;
+            position--;
+        }
+
         _hits.EnsureCapacity(Math.Min(_k, FewHits));
-        _hits.Add(hit with { Score = Rounded(hit.Score) });
+        _hits.Insert(position, hit with { Score = Rounded(hit.Score) });
 
         // An index offers its hits best first, so the first k set a threshold that rejects the rest.
         if ((Count == 0 && _hits.Count == _k) || _hits.Count >= (2L * _k) + SpareHits)
