@@ -40,6 +40,22 @@ internal readonly struct TermScorer
     public float Score(float code, float length) =>
         IsSaturated ? Factor * code / (code + _constant + (_perLength * length)) : Factor * code;
 
+    /// <summary>Replaces the document length of each decoded posting with its score.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void Score(ReadOnlySpan<uint> postings, Span<float> lengths)
+    {
+        ReadOnlySpan<Vector<uint>> from = MemoryMarshal.Cast<uint, Vector<uint>>(postings);
+        Span<Vector<float>> to = MemoryMarshal.Cast<float, Vector<float>>(lengths);
+        for (int i = 0; i < from.Length; i++)
+        {
+            Vector<float> codes = ToFloats(from[i] & new Vector<uint>(ushort.MaxValue));
+            to[i] = IsSaturated ? Factor * codes / (codes + new Vector<float>(_constant) + (_perLength * to[i])) : Factor * codes;
+        }
+
+        for (int i = from.Length * Vector<uint>.Count; i < postings.Length; i++) lengths[i] = Score((ushort)postings[i], lengths[i]);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float BoundOf(PostingChunk chunk) => Score(chunk.Code, PostingBlock.Widen(chunk.Length));
 
     /// <summary>Computes scores[i] += Score(codes[i], lengths[i]) with SIMD. The number of scores must be a multiple of 64.</summary>
@@ -72,5 +88,6 @@ internal readonly struct TermScorer
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector<float> ToFloats(Vector<uint> codes) => Vector.ConvertToSingle(Vector.AsVectorInt32(codes));
 }
