@@ -17,6 +17,7 @@ internal static class PredicateCompiler
     private static PredicateNode CompileScan(FilterExpression filter, bool isNegated) => filter switch
     {
         ConstantFilter f => new ConstantNode(f.Value != isNegated),
+        KnownRowsFilter f => f.Compile(isNegated),
         SampleFilter f => new SampleNode(f.Share),
         NotFilter f => Compile(f.Inner, !isNegated),
         AndFilter f => new AndOrNode([.. f.Parts.Select(p => Compile(p, isNegated))], isAnd: !isNegated),
