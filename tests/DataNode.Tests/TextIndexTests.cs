@@ -37,6 +37,19 @@ public sealed class TextIndexTests
         }
     }
 
+    [Theory]
+    [InlineData(true, true), InlineData(true, false), InlineData(false, true)]
+    public async Task Cold_postings_are_written_for_a_bucket_unless_the_column_is_small(bool isBucket, bool writesSmall)
+    {
+        await using var world = new World();
+        world.Options = world.Options with { WritesColdIndexes = isBucket, WritesSmallColdIndexes = writesSmall };
+
+        var file = Assert.Single((await FlushAsync(world, s_english)).Indexes);
+
+        Assert.Equal(isBucket && writesSmall, file.ColdHeadBytes > 0);
+        Assert.Equal(file.ColdHeadBytes > 0 ? 2 : 1, await world.Objects.ListAsync(file.Path, default).CountAsync());
+    }
+
     [Fact]
     public async Task Existing_segment_without_the_file_gets_one()
     {

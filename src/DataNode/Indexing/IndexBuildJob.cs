@@ -16,6 +16,7 @@ using MiniMilvus.DataNode.Garbage;
 using MiniMilvus.Index.Cold;
 using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Hnsw;
+using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage.Catalog;
@@ -101,7 +102,12 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         var build = new IndexBuild(column, kind, compute, options.IndexThreads) { Analyzer = analyzer, DisposesResult = true };
         if (field.Type != DataType.FloatVector)
         {
-            return (await missing.Format.BuildAsync(build, ct), default);
+            var postings = await missing.Format.BuildAsync(build, ct);
+            var bytes = reader.Manifest.Files.First(f => f.Field == index.Field).Bytes;
+            var hasCold = options.WritesColdIndexes && (field.IsMatched || index.Metric == MetricType.BM25) && column.Count > 0
+                && (options.WritesSmallColdIndexes || bytes >= ColdPostingsWriter.ColumnBytesMin);
+            var checksum = reader.Indexed(index.Field).Checksum;
+            return (postings, hasCold ? await ColdPostingsWriter.BuildAsync(column, postings.Content, checksum, compute, ct) : default);
         }
 
         var source = ContiguousVectors.Of(index.Metric, column);

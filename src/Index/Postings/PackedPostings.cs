@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace MiniMilvus.Index.Postings;
@@ -21,6 +22,7 @@ public sealed class PackedPostings
     internal const int PaddingBytes = 4;
 
     private readonly int _termCount;
+    private volatile LiveCounts? _liveCounts;
 
     internal PackedPostings(int firstRow, ReadOnlyMemory<byte> bytes)
     {
@@ -51,6 +53,8 @@ public sealed class PackedPostings
 
     public double TotalLength { get; }
 
+    internal ReadOnlySpan<uint> Terms => MemoryMarshal.Cast<byte, uint>(Bytes.Span[TermsOffset..])[.._termCount];
+
     private int TermsOffset => HeaderBytes + (4 * RangeRows * Ranges);
 
     /// <summary>Compresses a block.</summary>
@@ -61,6 +65,10 @@ public sealed class PackedPostings
 
     /// <summary>Counts the rows that contain a term, considering only those set in the given bitmap of this block's rows.</summary>
     public int CountRows(uint term, ReadOnlySpan<ulong> among) => Find(term) is >= 0 and var offset ? ListAt(offset).CountAmong(among) : 0;
+
+    /// <summary>The statistics of the rows in a bitmap. Searches share them until a delete changes the bitmap.</summary>
+    internal LiveCounts CountsAmong(ReadOnlySpan<ulong> live) =>
+        _liveCounts is { } known && known.IsOf(live) ? known : _liveCounts = new LiveCounts(this, live);
 
     internal static int RangesOf(int rows) => (rows + RangeRows - 1) / RangeRows;
 
@@ -117,12 +125,35 @@ public sealed class PackedPostings
     }
 
     /// <summary>The offset of a term's posting list, or −1.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal int Find(uint term)
     {
         ReadOnlySpan<byte> directory = Bytes.Span[TermsOffset..];
-        int termIndex = MemoryMarshal.Cast<byte, uint>(directory)[.._termCount].BinarySearch(term);
+        int termIndex = IndexOf(MemoryMarshal.Cast<byte, uint>(directory)[.._termCount], term);
         return termIndex < 0 ? -1 : BinaryPrimitives.ReadInt32LittleEndian(directory[(4 * (_termCount + termIndex))..]);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal PostingList ListAt(int offset) => new(Bytes.Span[offset..], Rows);
+
+    /// <summary>
+    /// Token hashes are uniform, so interpolation finds one with about three cache misses instead of ten. Other terms fall back to binary
+    /// search.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static int IndexOf(ReadOnlySpan<uint> terms, uint term)
+    {
+        const int InterpolationsMax = 8;
+        (int low, int high, long least, long limit) = (0, terms.Length, 0, 1L << 32);
+        for (int step = 0; low < high; step++)
+        {
+            double fraction = step < InterpolationsMax ? (double)(term - least) / (limit - least) : 0.5;
+            int at = low + double.ConvertToIntegerNative<int>(fraction * (high - low));
+            if (terms[at] == term) return at;
+            if (terms[at] < term) (low, least) = (at + 1, terms[at]);
+            else (high, limit) = (at, terms[at]);
+        }
+
+        return -1;
+    }
 }

@@ -35,6 +35,9 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
 
     public float Scale { get; } = PostingBlock.Widen(BinaryPrimitives.ReadUInt16LittleEndian(bytes[2..]));
 
+    /// <summary>For term frequencies: whether the codes equal them, because none exceeds 255.</summary>
+    public bool HasExactCounts => Scale == 1;
+
     public bool IsDense => ShouldBeDense(Count, _ranges);
 
     /// <summary>Dense terms only: the code of each row.</summary>
@@ -114,6 +117,7 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
     }
 
     /// <summary>Counts the postings whose rows are set in the given bitmap of the block's rows.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public int CountAmong(ReadOnlySpan<ulong> among)
     {
         int found = 0;
@@ -163,22 +167,27 @@ internal readonly record struct PostingChunk(ushort FirstRow, ushort Length, byt
     /// <summary>The number of bits that store code − 1. Zero if every code is 1, as when the term occurs once per document.</summary>
     public int CodeBits => 32 - BitOperations.LeadingZeroCount(Code - 1u);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int PackedBytes(int count) => ((count * (GapBits + CodeBits)) + 7) >> 3;
+
+    /// <summary>Returns at least 25 bits, starting at the given one. Like <see cref="Decode"/>, it checks no bounds.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static uint ReadBits(ReadOnlySpan<byte> packed, int bit) =>
+        Unsafe.ReadUnaligned<uint>(ref Unsafe.Add(ref MemoryMarshal.GetReference(packed), (uint)bit >> 3)) >> (bit & 7);
 
     /// <summary>
     /// Decodes each posting to its row in the upper 16 bits and its code in the lower ones. Checks no bounds, because
     /// <see cref="PostingList.Validate"/> has done that.
     /// </summary>
     /// <returns>The last row.</returns>
-    [MethodImpl(MethodImplOptions.NoInlining)] // Inlining would cause register spills.
+    [MethodImpl(MethodImplOptions.NoInlining | MethodImplOptions.AggressiveOptimization)] // Inlining would cause register spills.
     public int Decode(ReadOnlySpan<byte> packed, Span<uint> postings)
     {
-        ref byte bytes = ref MemoryMarshal.GetReference(packed);
         (int codeBits, int width) = (CodeBits, CodeBits + GapBits);
         (uint mask, uint codeMask, uint row) = ((1u << width) - 1, (1u << codeBits) - 1, FirstRow);
         for (int i = 0, bit = 0; i < postings.Length; i++, bit += width)
         {
-            uint posting = (Unsafe.ReadUnaligned<uint>(ref Unsafe.Add(ref bytes, (uint)bit >> 3)) >> (bit & 7)) & mask;
+            uint posting = ReadBits(packed, bit) & mask;
             row += posting >> codeBits;
             postings[i] = (row << 16) + (posting & codeMask) + 1;
         }

@@ -24,6 +24,8 @@ public sealed class TextPostings
 
     public ImmutableArray<PackedPostings> Blocks { get; }
 
+    internal int Tokens => _entries.Length / Entry.Bytes;
+
     internal static ReadOnlySpan<byte> Magic => "MMTEXTS1"u8;
 
     /// <summary>Validates the content and returns an index that reads it without copying.</summary>
@@ -68,6 +70,13 @@ public sealed class TextPostings
 
     /// <summary>The size in bytes of the tokens' UTF-16 text, padded so that the postings after it are aligned to 4 bytes.</summary>
     internal static long PaddedBytes(int characters) => ((2L * characters) + 3) & ~3;
+
+    internal (string Token, uint Term) TokenAt(int position)
+    {
+        ReadOnlySpan<Entry> entries = MemoryMarshal.Cast<byte, Entry>(_entries.Span);
+        int start = position == 0 ? 0 : entries[position - 1].End;
+        return (new string(MemoryMarshal.Cast<byte, char>(_characters.Span)[start..entries[position].End]), entries[position].Term);
+    }
 
     private uint? FindTermId(string token)
     {
