@@ -89,6 +89,30 @@ public sealed class BlockMaxTests
         Assert.InRange(scoredByIndex, 1, scoredByScan / 10);
     }
 
+    [Theory]
+    [InlineData("id >= 0"), InlineData("id < 2")]
+    public void Bm25_search_of_indexed_rows_does_not_read_their_column(string filter)
+    {
+        var ids = Enumerable.Range(0, 3_000).Select(id => (long)id).ToArray();
+        var vectors = Array.ConvertAll(ids, id => SparseVector.Encode([new(0, 1 + (id % 7)), new(1 + ((uint)id % 20), 1 + (id % 3))]));
+        var keys = new ScalarColumn<long>(s_id, DataType.Int64, ids);
+        var postings = SegmentPostings.Of(s_schema);
+        var whole = SegmentOf(keys, new SparseVectorColumn(s_vector, vectors));
+        postings.Find(s_vector)!.Extend(whole, default);
+
+        Assert.Equal(Search(whole, SearchPath.Scan), Search(SegmentOf(keys), SearchPath.Auto));
+
+        SealedSegment SegmentOf(params ImmutableArray<Column> columns) =>
+            new(new SegmentId(1), World.Partition, new RowBatch(s_id, columns), ids) { Postings = postings };
+
+        List<Hit> Search(Segment segment, SearchPath path) => ByteSearch.Run(new SearchRequest
+        {
+            Collection = World.Collection, Channels = [], VectorField = s_vector, Metric = MetricType.BM25, TopK = 50, Queries = default,
+            ByteQueries = [vectors[1]], QueryCount = 1, Guarantee = default,
+        }, [VisibleRows.At(segment, Timestamp.Max, ColumnPredicate.Compile(FilterExpression.Parse(filter, s_schema)!))],
+            [VisibleRows.At(segment, Timestamp.Max, null)], s_weights[0], new QueryNodeOptions { SearchPath = path }).Queries[0];
+    }
+
     /// <summary>A sealed segment, and a growing one with longer rows, blocks that start at any row, and unindexed rows.</summary>
     private static Segment[] Segments(Random random, MetricType metric)
     {

@@ -7,6 +7,7 @@ using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Segments;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.QueryNode.Cold;
 
@@ -80,6 +81,33 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
         using var reservation = await Ranges.ReserveAsync(
             files.Sum(f => reader.HasBlocks(f.Field) ? Math.Min(f.Bytes, rows.Length * BlockBytesPerRow) : f.Bytes), ct);
         return await Task.WhenAll(files.Select(f => reader.ReadRowsAsync(f.Field, rows, ct).AsTask()));
+    }
+
+    /// <summary>Runs a step that reads a cold index. If the file is damaged, it reports that and returns false.</summary>
+    public async Task<bool> TryReadIndexAsync(StoredSegment stored, SegmentIndexRecord file, Func<Task> step)
+    {
+        try
+        {
+            return await store.ReadOrRefetchAsync(stored.Record, RunAsync);
+        }
+        catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
+        {
+            stored.ReportDamage(new DamagedIndex(file, e.Message));
+            return false;
+        }
+
+        async Task<bool> RunAsync()
+        {
+            try
+            {
+                await step();
+                return true;
+            }
+            catch (InvalidDataException e)
+            {
+                throw MiniMilvusException.Corrupted($"{ObjectPaths.ColdIndexOf(file.Path)}: {e.Message}", e);
+            }
+        }
     }
 
     /// <summary>Reads every column, one at a time, bypassing the cache. Throws if one is damaged.</summary>

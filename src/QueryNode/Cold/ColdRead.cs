@@ -6,6 +6,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
@@ -51,7 +52,7 @@ internal sealed class ColdRead : ISegmentSource
     public const int Concurrency = 64;
 
     private readonly CollectionRecord _collection;
-    private readonly ImmutableArray<FieldId> _fields;
+    private readonly ImmutableArray<FieldId> _searched;
     private readonly ImmutableArray<FieldId> _output;
     private readonly ReadServices _services;
     private readonly Dictionary<SegmentId, StoredSegment> _lackingOutput;
@@ -62,12 +63,15 @@ internal sealed class ColdRead : ISegmentSource
     private readonly ShardParts _shared;
     private readonly List<StoredSegment> _copied;
     private readonly bool _isUse;
+    private readonly ColdTextFilter? _textFilter;
+    private readonly ConcurrentDictionary<SegmentId, ColdBm25Search> _bm25Searches = [];
 
     private ColdRead(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> searched, ImmutableArray<FieldId> output,
         bool isUse, ShardParts shared, ReadServices node)
     {
         var fields = FilterFields.Of(view.Filter).AddRange(searched);
-        (_collection, _fields, _output, _isUse, _shared, _services) = (collection, fields, output, isUse, shared, node);
+        (_collection, _searched, _output, _isUse, _shared, _services) = (collection, searched, output, isUse, shared, node);
+        _textFilter = TextFilter.FieldsOf(view.Filter).IsEmpty ? null : new ColdTextFilter(this, view.CompiledFilter!);
         (_queue, _copied) = (Files.NewQueue(), isUse ? [.. FindCopied(view, searched)] : []);
         _copied.ForEach(stored => Interlocked.Increment(ref stored.Copies));
         var lacking = view.Cold.Where(p => p.Lacks(fields)).ToList();
@@ -78,6 +82,8 @@ internal sealed class ColdRead : ISegmentSource
     }
 
     public ColdFiles Files => _shared.Cold;
+
+    public ReadServices Services => _services;
 
     /// <summary>The segments that have the searched field and the filter's fields in memory.</summary>
     public ReadView Resident { get; }
@@ -113,11 +119,40 @@ internal sealed class ColdRead : ISegmentSource
         return rows;
     }
 
+    public Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task> count, CancellationToken ct)
+    {
+        var index = _collection.Indexes.FirstOrDefault(i => _searched.Contains(i.Field));
+        return Task.WhenAll(Concurrently.ForEachAsync(Parts, Concurrency, async (part, token) =>
+        {
+            var search = ColdPostingsFile.Find(this, part, index?.Id) is { } file ? new ColdBm25Search(this, part, file, bm25) : null;
+            if (search is not null && await search.TryCountAsync(token))
+            {
+                _bm25Searches[part.Stored.Id] = search;
+                return;
+            }
+
+            using var view = await LoadAsync(part, _searched, isFiltered: false, token);
+            await count(view, token);
+        }, ct), count(Resident, ct));
+    }
+
     /// <summary>
     /// Searches all segments. A cold segment without a usable cold index is scanned, which costs less than downloading its graph.
     /// </summary>
     public async Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct)
     {
+        if (hits.Keys is not null || !_bm25Searches.IsEmpty)
+        {
+            await Task.WhenAll(Concurrently.ForEachAsync(Parts.Where(p => p.MayHave(hits.Keys)), Concurrency, async (part, token) =>
+            {
+                if (!_bm25Searches.TryGetValue(part.Stored.Id, out var bm25) || !await bm25.TrySearchAsync(hits, hits.Keys, token))
+                {
+                    await StreamAsync([part], search, token);
+                }
+            }, ct), search(Resident, ct));
+            return;
+        }
+
         var indexed = new ColdIndexSearch(this, hits.Request, _collection, _services.Options, _services.Pool);
         indexed.Parts.ToList().ForEach(p => _used.Enqueue(p.Stored)); // Load all later: even one without hits costs a round trip.
         var probing = indexed.TryRunAsync(hits, ct);
@@ -153,11 +188,15 @@ internal sealed class ColdRead : ISegmentSource
             : inMemory(found);
     }
 
-    public async Task<SegmentReader> OpenAsync(StoredSegment stored, CancellationToken ct)
+    /// <summary>Reads a manifest, and keeps it until the read ends.</summary>
+    public async Task<SegmentReader> OpenAsync(StoredSegment stored, CancellationToken ct) =>
+        _readers[stored.Id] = await PeekAsync(stored, ct);
+
+    /// <summary>Reads a manifest without keeping it, for steps that visit every segment.</summary>
+    public async Task<SegmentReader> PeekAsync(StoredSegment stored, CancellationToken ct)
     {
         _used.Enqueue(stored);
-        return _readers.GetValueOrDefault(stored.Id)
-            ?? (_readers[stored.Id] = await Files.Store.ReadAsync(stored, () => Files.Store.OpenAsync(stored.Record, ct)));
+        return _readers.GetValueOrDefault(stored.Id) ?? await Files.Store.ReadAsync(stored, () => Files.Store.OpenAsync(stored.Record, ct));
     }
 
     public async Task<Column[]> ReadRowsAsync(StoredSegment stored, IEnumerable<FieldId> fields, int[] rows, CancellationToken ct)
@@ -166,16 +205,47 @@ internal sealed class ColdRead : ISegmentSource
         return await Files.Store.ReadAsync(stored, () => Files.ReadRowsAsync(reader, fields, rows, ct));
     }
 
-    /// <summary>A view of one segment with the given fields. It occupies memory until it is disposed.</summary>
-    public async Task<ReadView> LoadAsync(ColdPart part, ImmutableArray<FieldId> fields, CancellationToken ct)
+    /// <summary>The live rows that pass the filter, if it applies, and have one of the keys, if any are given. Null means all.</summary>
+    public async Task<BitSet?> FindVisibleAsync(ColdPart part, bool isFiltered, ImmutableArray<PrimaryKey>? keys, CancellationToken ct)
+    {
+        using var unfiltered = Resident.Over([], filter: null);
+        if (keys is null && part.IsFullyVisible(isFiltered ? Resident : unfiltered))
+        {
+            return null;
+        }
+
+        using var view = await LoadAsync(part, [], isFiltered, ct);
+        var rows = view.Segments is [var segment] ? segment.Rows : (int)part.Stored.Record.Rows;
+        if (await view.RunAsync(_services.Pool, isShort: false, () => view.FindVisibleRows(null, keys, null, ct), ct) is not [var visible])
+        {
+            return new BitSet(rows); // No row is visible.
+        }
+
+        return visible.Count == rows ? null : (visible.Allowed ?? new BitSet(visible.Rows, true)).Extend(rows, false);
+    }
+
+    /// <summary>
+    /// A view of one segment with the given fields and those that the filter needs. It occupies memory until it is disposed. It is empty if
+    /// the postings show that no row passes the filter.
+    /// </summary>
+    private async Task<ReadView> LoadAsync(ColdPart part, ImmutableArray<FieldId> fields, bool isFiltered, CancellationToken ct)
     {
         _used.Enqueue(part.Stored);
+        var bound = !isFiltered ? (null, [])
+            : _textFilter is null ? (Resident.CompiledFilter, FilterFields.Of(Resident.Filter))
+            : await _textFilter.BindAsync(part, await PeekAsync(part.Stored, ct), ct);
+        if (bound is not var (filter, filtered))
+        {
+            return Resident.Over([]);
+        }
+
+        fields = fields.AddRange(filtered);
         var segment = await Files.Store.ReadAsync(part.Stored, async () =>
         {
             var reader = _readers.GetValueOrDefault(part.Stored.Id) ?? await Files.Store.OpenAsync(part.Stored.Record, ct);
             return await Files.LoadAsync(part.Stored.Files, reader, part.Buffered, fields.Contains, _queue, ct);
         });
-        var view = Resident.Over([segment]);
+        var view = Resident.Over([segment], filter);
         segment.Release();
         return view;
     }
@@ -195,7 +265,7 @@ internal sealed class ColdRead : ISegmentSource
     private Task StreamAsync(IEnumerable<ColdPart> parts, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct) =>
         Concurrently.ForEachAsync(parts, Concurrency, async (part, token) =>
         {
-            using var view = await LoadAsync(part, _fields, token);
+            using var view = await LoadAsync(part, _searched, isFiltered: true, token);
             await visit(view, token);
         }, ct);
 }

@@ -1,11 +1,8 @@
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Cold;
 using MiniMilvus.Index.Distances;
-using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.QueryNode.Cold;
@@ -73,39 +70,14 @@ internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecor
         }
 
         await VerifyAsync(ct);
-        using var view = await read.LoadAsync(part, FilterFields.Of(read.Resident.Filter), ct);
-        var rows = view.Segments[0].Rows;
-        if (await view.RunAsync(pool, isShort: false, () => view.FindVisibleRows(ct), ct) is not [var visible])
-        {
-            return new BitSet(rows); // No row is visible.
-        }
-
-        return visible.Count == rows ? null : (visible.Allowed ?? new BitSet(visible.Rows, true)).Extend(rows, false);
+        return await read.FindVisibleAsync(part, isFiltered: true, keys: null, ct);
     }
 
     private async Task CatchDamageAsync(Func<Task> step)
     {
-        try
-        {
-            await read.Files.Store.ReadOrRefetchAsync(part.Stored.Record, RunAsync);
-        }
-        catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
+        if (!await read.Files.TryReadIndexAsync(part.Stored, file, step))
         {
             IsDamaged = true;
-            part.Stored.ReportDamage(new DamagedIndex(file, e.Message));
-        }
-
-        async Task<bool> RunAsync()
-        {
-            try
-            {
-                await step();
-                return true;
-            }
-            catch (InvalidDataException e)
-            {
-                throw MiniMilvusException.Corrupted($"{_path}: {e.Message}", e);
-            }
         }
     }
 }

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using System.Numerics;
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Postings;
 
 namespace MiniMilvus.QueryNode.Search;
@@ -17,7 +18,8 @@ internal sealed class Bm25
     private readonly uint[] _tokens; // The distinct terms of all queries, ascending.
     private readonly int[] _documentFrequency; // Parallel to _tokens.
     private readonly Lock _statisticsGate = new();
-    private double[]? _idf; // Parallel to _tokens.
+    private readonly ImmutableArray<ReadOnlyMemory<byte>> _queries;
+    private readonly Query?[] _prepared;
     private int _documents;
     private double _totalLength;
 
@@ -33,13 +35,16 @@ internal sealed class Bm25
         }
 
         (_weights, _tokens, _documentFrequency) = (weights, [.. tokens], new int[tokens.Count]);
+        (_queries, _prepared) = (queries, new Query?[queries.Length]);
         Array.Sort(_tokens);
     }
+
+    public IReadOnlyList<uint> Terms => _tokens;
 
     /// <summary>Starts collecting statistics for a subset of the documents. The result is not thread-safe.</summary>
     public Part Begin() => new(_tokens);
 
-    /// <summary>Merges the statistics of a part. All parts must be added before the first <see cref="Score"/>.</summary>
+    /// <summary>Merges the statistics of a part. All parts must be added before the first <see cref="QueryAt"/>.</summary>
     public void Add(Part part)
     {
         lock (_statisticsGate)
@@ -53,50 +58,7 @@ internal sealed class Bm25
         }
     }
 
-    /// <summary>Returns the BM25 score, which is 0 if the document contains no query term.</summary>
-    public float Score(ReadOnlySpan<byte> query, ReadOnlySpan<byte> text)
-    {
-        var elements = SparseVector.Elements(text);
-        var (k1, b) = _weights;
-        double sum = 0, length = -1;
-        foreach (var term in SparseVector.Elements(query))
-        {
-            var count = (double)SparseVector.ValueAt(elements, term.Index);
-            if (count > 0)
-            {
-                length = length < 0 ? LengthOf(elements) : length;
-                sum += term.Value * IdfOf(term.Index) * count * (k1 + 1)
-                    / (count + (k1 * (1 - b + (b * length * _documents / _totalLength))));
-            }
-        }
-
-        return (float)sum;
-    }
-
-    /// <summary>Converts a query into the term weights and saturation parameters used by an inverted index.</summary>
-    public (QueryTerm[] Terms, Saturation Saturation) Prepare(ReadOnlySpan<byte> query)
-    {
-        var (k1, b) = _weights;
-        var elements = SparseVector.Elements(query);
-        var terms = new QueryTerm[elements.Length];
-        for (var i = 0; i < terms.Length; i++)
-        {
-            terms[i] = new QueryTerm(elements[i].Index, (float)(elements[i].Value * IdfOf(elements[i].Index) * (k1 + 1)));
-        }
-
-        return (terms, new Saturation((float)(k1 * (1 - b)), _totalLength > 0 ? (float)(k1 * b * _documents / _totalLength) : 0));
-    }
-
-    private double IdfOf(uint token)
-    {
-        var idf = Volatile.Read(ref _idf);
-        if (idf is null)
-        {
-            Volatile.Write(ref _idf, idf = Array.ConvertAll(_documentFrequency, Idf));
-        }
-
-        return idf[Array.BinarySearch(_tokens, token)];
-    }
+    public Query QueryAt(int number) => _prepared[number] ??= new Query(this, SparseVector.Elements(_queries[number].Span));
 
     private double Idf(int documentFrequency) => Math.Log(1 + ((_documents - documentFrequency + 0.5) / (documentFrequency + 0.5)));
 
@@ -109,6 +71,69 @@ internal sealed class Bm25
         }
 
         return length;
+    }
+
+    /// <summary>One query, weighted by the corpus statistics.</summary>
+    internal sealed class Query
+    {
+        private readonly Bm25 _corpus;
+        private readonly double[] _termWeights;
+
+        public Query(Bm25 corpus, ReadOnlySpan<SparseElement> terms)
+        {
+            var (k1, b) = corpus._weights;
+            (_corpus, _termWeights, Terms) = (corpus, new double[terms.Length], new QueryTerm[terms.Length]);
+            for (var i = 0; i < terms.Length; i++)
+            {
+                var position = Array.BinarySearch(corpus._tokens, terms[i].Index);
+                _termWeights[i] = terms[i].Value * corpus.Idf(corpus._documentFrequency[position]);
+                Terms[i] = new QueryTerm(terms[i].Index, (float)(_termWeights[i] * (k1 + 1)));
+            }
+
+            var perLength = corpus._totalLength > 0 ? k1 * b * corpus._documents / corpus._totalLength : 0;
+            Saturation = new Saturation((float)(k1 * (1 - b)), (float)perLength);
+        }
+
+        public QueryTerm[] Terms { get; }
+
+        public Saturation Saturation { get; }
+
+        /// <summary>Returns the BM25 score, which is 0 if the document contains no query term.</summary>
+        public float Score(ReadOnlySpan<byte> text)
+        {
+            var elements = SparseVector.Elements(text);
+            double sum = 0, length = -1;
+            for (var i = 0; i < Terms.Length; i++)
+            {
+                if (SparseVector.ValueAt(elements, Terms[i].Term) is > 0 and var frequency)
+                {
+                    length = length < 0 ? LengthOf(elements) : length;
+                    sum += ScoreTerm(i, frequency, length);
+                }
+            }
+
+            return (float)sum;
+        }
+
+        /// <summary>The same score, from the frequency of each query term.</summary>
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+        public float ScoreFrequencies(byte[] frequencies, double length)
+        {
+            var sum = 0.0;
+            for (var i = 0; i < frequencies.Length; i++)
+            {
+                sum += frequencies[i] > 0 ? ScoreTerm(i, frequencies[i], length) : 0;
+            }
+
+            return (float)sum;
+        }
+
+        public double ScoreTerm(int term, double frequency, double length)
+        {
+            var (k1, b) = _corpus._weights;
+            return _termWeights[term] * frequency * (k1 + 1)
+                / (frequency + (k1 * (1 - b + (b * length * _corpus._documents / _corpus._totalLength))));
+        }
     }
 
     /// <summary>Corpus statistics for a subset of the documents.</summary>
@@ -152,9 +177,9 @@ internal sealed class Bm25
             var rows = Math.Min(block.End, live.Rows) - block.FirstRow;
             var documents = live.Allowed?.Count(block.FirstRow, rows) ?? rows;
             Documents += documents;
-            Length += block.TotalLength;
             if (documents == block.Rows)
             {
+                Length += block.TotalLength;
                 for (var i = 0; i < tokens.Length; i++)
                 {
                     DocumentFrequency[i] += block.CountRows(tokens[i]);
@@ -164,23 +189,44 @@ internal sealed class Bm25
             }
 
             Span<ulong> liveMasks = stackalloc ulong[block.Ranges];
-            var lengths = block.Lengths;
             for (var range = 0; range < liveMasks.Length; range++)
             {
-                var first = range * PackedPostings.RangeRows;
-                liveMasks[range] = LiveMaskAt(live, block.FirstRow + first);
-                for (var excluded = ~liveMasks[range]; excluded != 0; excluded &= excluded - 1)
+                liveMasks[range] = LiveMaskAt(live, block.FirstRow + (range * PackedPostings.RangeRows));
+            }
+
+            var counts = block.CountsAmong(liveMasks);
+            Length += counts.TotalLength;
+            for (var i = 0; i < tokens.Length; i++)
+            {
+                DocumentFrequency[i] += counts.CountRows(tokens[i]);
+            }
+
+            return (tokens.Length + 1) * liveMasks.Length;
+        }
+
+        /// <summary>Counts the live documents of a cold segment, and returns <see cref="Documents"/>.</summary>
+        public int Count(ColdPostings postings, BitSet? live, CancellationToken ct)
+        {
+            (Documents, Length) = (Documents + postings.Documents, Length + postings.TotalLength);
+            var lengths = live is null ? [] : postings.ReadLengths();
+            for (var row = 0; row < lengths.Length; row++)
+            {
+                if (!live!.Get(row) && lengths[row] >= 0)
                 {
-                    Length -= lengths[first + BitOperations.TrailingZeroCount(excluded)];
+                    (Documents, Length) = (Documents - 1, Length - lengths[row]);
                 }
             }
 
             for (var i = 0; i < tokens.Length; i++)
             {
-                DocumentFrequency[i] += block.CountRows(tokens[i], liveMasks);
+                ct.ThrowIfCancellationRequested();
+                foreach (var (row, _) in postings.Find(new ColdTerm(tokens[i])))
+                {
+                    DocumentFrequency[i] += live?.Get(row) != false ? 1 : 0;
+                }
             }
 
-            return (tokens.Length + 1) * liveMasks.Length;
+            return Documents;
         }
 
         /// <summary>Bit i is set if row first + i is live.</summary>

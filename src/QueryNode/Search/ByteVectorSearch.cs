@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
@@ -82,12 +83,15 @@ internal sealed class ByteVectorSearch
         return cost;
     });
 
-    /// <summary>Plans the scoring pass, with one work item for each combination of query and part.</summary>
+    /// <summary>
+    /// Plans the scoring pass, with one work item for each combination of part and query. A batch finishes one part before the next, so the
+    /// part stays in the CPU cache, and each query has the threshold of its earlier parts.
+    /// </summary>
     public TimeSlicedWork Plan(HitCollector hits) => new((long)_parts.Count * _request.QueryCount, number =>
     {
-        var query = (int)(number / _parts.Count);
+        var query = (int)(number % _request.QueryCount);
         var top = new TopHits(_request, hits.ThresholdOf(query));
-        var search = new PartSearch(this, query, _parts[(int)(number % _parts.Count)], top);
+        var search = new PartSearch(this, query, _parts[(int)(number / _request.QueryCount)], top);
         var cost = search.Run();
         hits.Add(query, top);
         hits.Add(new SearchCost { DistancesComputed = search.Distances });
@@ -131,7 +135,7 @@ internal sealed class ByteVectorSearch
             _ when _listQueries is not null => _listQueries[query].MaxSim(MemoryMarshal.Cast<byte, float>(vector)),
             MetricType.Hamming => BinaryVector.Hamming(queryBytes, vector),
             MetricType.Jaccard => BinaryVector.Jaccard(queryBytes, vector),
-            _ => (_bm25?.Score(queryBytes, vector) ?? SparseVector.InnerProduct(queryBytes, vector)) is > 0 and var score
+            _ => (_bm25?.QueryAt(query).Score(vector) ?? SparseVector.InnerProduct(queryBytes, vector)) is > 0 and var score
                 ? score
                 : float.NaN,
         };
@@ -144,6 +148,8 @@ internal sealed class ByteVectorSearch
     private sealed class PartSearch(ByteVectorSearch search, int query, Part part, TopHits top) : ICandidates
     {
         private readonly float _radius = search._request.Options.Radius ?? 0;
+        private readonly Bm25.Query? _bm25 = search._bm25?.QueryAt(query);
+        private TermFrequencies? _frequencies;
         private long _cost = 1;
 
         public long Distances { get; private set; }
@@ -153,51 +159,81 @@ internal sealed class ByteVectorSearch
         /// <returns>The cost, in floats scanned.</returns>
         public long Run()
         {
-            if (part.Block is { } block)
+            if (part.Block is not { } block)
             {
-                var vector = search._request.ByteQueries[query].Span;
-                var (terms, saturation) = search._bm25 is { } bm25
-                    ? bm25.Prepare(vector)
-                    : (Array.ConvertAll(SparseVector.Elements(vector).ToArray(), e => new QueryTerm(e.Index, e.Value)),
-                        default(Saturation?));
-
-                // If the filter leaves few rows, scoring them directly is cheaper than reading the postings.
-                long rows = part.Visible.Allowed?.Count(part.First, part.End - part.First) ?? part.End - part.First;
-                if (BlockMaxSearch.Run(block, terms, saturation, this, rows * FloatsPerRow / FloatsPerPosting) is { } postings)
+                foreach (var (row, vector) in search.Vectors(part))
                 {
-                    return (postings * FloatsPerPosting) + _cost;
+                    ScoreRow(row, vector.Span);
                 }
+
+                return _cost;
             }
 
-            foreach (var (row, vector) in search.Vectors(part))
+            var terms = _bm25?.Terms ?? Array.ConvertAll(
+                SparseVector.Elements(search._request.ByteQueries[query].Span).ToArray(), e => new QueryTerm(e.Index, e.Value));
+
+            // If the filter leaves few rows, scoring them directly is cheaper than reading all postings.
+            long rows = part.Visible.Allowed?.Count(part.First, part.End - part.First) ?? part.End - part.First;
+            if (rows > 0 && BlockMaxSearch.Run(block, terms, _bm25?.Saturation, this, rows * FloatsPerRow / FloatsPerPosting) is { } cost)
             {
-                ScoreRow(row, vector.Span);
+                return (cost * FloatsPerPosting) + _cost;
+            }
+
+            for (var row = part.Visible.Next(part.First); row < part.End; row = part.Visible.Next(row + 1))
+            {
+                Offer(row);
             }
 
             return _cost;
         }
 
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public void Offer(int row)
         {
-            if (part.Visible.Contains(row))
+            if (!part.Visible.Contains(row))
+            {
+                return;
+            }
+
+            if (_bm25 is null || !(_frequencies ??= new TermFrequencies(part.Block!, _bm25.Terms)).TryRead(row - part.First))
             {
                 ScoreRow(row, search.VectorAt(part.Visible.Segment, row));
+                return;
+            }
+
+            CountRow(FloatsPerRow);
+            if (_bm25.ScoreFrequencies(_frequencies.Values, part.Block!.Lengths[row - part.First]) is > 0 and var score)
+            {
+                OfferHit(row, score, element: 0);
             }
         }
 
         private void ScoreRow(int row, ReadOnlySpan<byte> vector)
         {
-            search._ct.ThrowIfCancellationRequested(); // Checked per row, because scoring a long query can be slow.
-            Distances++;
-            _cost += search.ScoringCostOf(vector);
+            CountRow(search.ScoringCostOf(vector));
             var size = search._elementBytes > 0 ? search._elementBytes : vector.Length;
             for (var element = 0; element * size < vector.Length; element++)
             {
-                if (search.Score(query, vector.Slice(element * size, size)) is var score and not float.NaN && top.Wants(score)
-                    && part.Visible.Recheck?.Invoke(row) != false)
+                if (search.Score(query, vector.Slice(element * size, size)) is var score and not float.NaN)
                 {
-                    top.Offer(new Hit(FoundRow.Of(part.Visible.Segment, row), score, element));
+                    OfferHit(row, score, element);
                 }
+            }
+        }
+
+        private void CountRow(long cost)
+        {
+            search._ct.ThrowIfCancellationRequested(); // Checked per row, because scoring a long query can be slow.
+            Distances++;
+            _cost += cost;
+        }
+
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+        private void OfferHit(int row, float score, int element)
+        {
+            if (top.Wants(score) && part.Visible.Recheck?.Invoke(row) != false)
+            {
+                top.Offer(new Hit(FoundRow.Of(part.Visible.Segment, row), score, element));
             }
         }
     }

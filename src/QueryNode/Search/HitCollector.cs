@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.QueryNode.Search;
 
@@ -13,6 +15,9 @@ internal sealed class HitCollector(SearchRequest request, Action<long> checkHits
     private long _hitCount;
 
     public SearchRequest Request => request;
+
+    /// <summary>If set, only the rows of these keys are searched.</summary>
+    public ImmutableArray<PrimaryKey>? Keys { get; init; }
 
     public SearchCost Cost { get; private set; }
 

@@ -24,6 +24,9 @@ internal interface ISegmentSource : IDisposable
     /// <summary>Counts the visible rows, from the catalog where possible and otherwise with <paramref name="count"/>.</summary>
     Task<long> CountAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct);
 
+    /// <summary>Collects the corpus statistics of BM25, from postings in storage or with <paramref name="count"/>.</summary>
+    Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task> count, CancellationToken ct);
+
     /// <summary>Offers each segment's candidates to the collector, from an index in storage or with <paramref name="search"/>.</summary>
     Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct);
 

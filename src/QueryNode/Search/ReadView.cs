@@ -81,6 +81,8 @@ internal sealed class ReadView : ISegmentSource
 
     public CollectionSchema Schema { get; }
 
+    public CompiledFilter? CompiledFilter => _filter;
+
     public FilterExpression? Filter => _filter?.Expression;
 
     public KeyBounds? KeyBounds => _filter?.Predicate.KeyBounds;
@@ -139,8 +141,10 @@ internal sealed class ReadView : ISegmentSource
     /// Creates a view of other segments with the same timestamps and filter. The caller must hold references to them;
     /// the view takes its own.
     /// </summary>
-    public ReadView Over(ImmutableArray<Segment> held) => held.All(s => s.TryAcquire())
-        ? new ReadView(held, At, Expired, Horizon, Schema, _filter) { Earliest = Earliest, CutSegments = CutSegments }
+    public ReadView Over(ImmutableArray<Segment> held) => Over(held, _filter);
+
+    public ReadView Over(ImmutableArray<Segment> held, CompiledFilter? filter) => held.All(s => s.TryAcquire())
+        ? new ReadView(held, At, Expired, Horizon, Schema, filter) { Earliest = Earliest, CutSegments = CutSegments }
         : throw new InvalidOperationException("cannot create a view of a segment that has been freed");
 
     public Timestamp TimestampOf(SegmentId segment) => CutSegments?.GetValueOrDefault(segment, At) ?? At;
@@ -150,6 +154,8 @@ internal sealed class ReadView : ISegmentSource
 
     public Task<long> CountAsync(
         ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct) => count(this, ct);
+
+    public Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task> count, CancellationToken ct) => count(this, ct);
 
     public Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct) => search(this, ct);
 

@@ -25,20 +25,20 @@ internal sealed class SearchJobs(
             // Scores depend on the statistics of all segments, so a separate first pass collects them.
             var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
             _bm25 = new Bm25(Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params)), request.ByteQueries);
-            await segments.VisitAsync(keys: null, (part, token) => TimeSlicedWork.RunAsync(part, isPlanShort: true,
+            await segments.CountTermsAsync(_bm25, (part, token) => TimeSlicedWork.RunAsync(part, isPlanShort: true,
                 () => new ByteVectorSearch(request, _field, part.FindLiveRows(_field, token), _bm25, node.Options, token).PlanStatistics(),
                 node, token), ct);
         }
 
-        var hits = await (request.Options.After is null ? CollectAsync(request, ct) : NextPageAsync(ct));
+        var hits = await (request.Options.After is null ? CollectAsync(request, keys: null, ct) : NextPageAsync(ct));
         var (rows, result) = hitsMax <= OutputColumns.FewRows ? Flatten(hits) : await node.Pool.RunAsync(() => Flatten(hits), ct);
         return result with { Columns = await _output.ReadAsync(rows, pageBytes: 0, ct) };
     }
 
-    private async Task<HitCollector> CollectAsync(SearchRequest search, CancellationToken ct)
+    private async Task<HitCollector> CollectAsync(SearchRequest search, ImmutableArray<PrimaryKey>? keys, CancellationToken ct)
     {
-        var hits = NewCollector(search);
-        await segments.SearchAsync(hits, (part, token) => SearchAsync(part, hits, keys: null, token), ct);
+        var hits = NewCollector(search, keys);
+        await segments.SearchAsync(hits, (part, token) => SearchAsync(part, hits, keys, token), ct);
         return hits;
     }
 
@@ -51,10 +51,9 @@ internal sealed class SearchJobs(
         var (result, page) = (NewCollector(request), new TopHits(request));
         for (var round = request; ;)
         {
-            var next = await CollectAsync(round, ct);
+            var next = await CollectAsync(round, keys: null, ct);
             ImmutableArray<PrimaryKey> keys = [.. next[0].Select(hit => hit.Row.Key)];
-            var best = NewCollector(round with { After = null });
-            await segments.VisitAsync(keys, (part, token) => SearchAsync(part, best, keys, token), ct);
+            var best = await CollectAsync(round with { After = null }, keys, ct);
             best[0].ForEach(page.Offer);
             result.Add(next.Cost);
             if (keys.Length < round.TopK || page.Sorted().Count == request.TopK)
@@ -67,8 +66,8 @@ internal sealed class SearchJobs(
         }
     }
 
-    private HitCollector NewCollector(SearchRequest search) =>
-        new(search, hits => _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK)));
+    private HitCollector NewCollector(SearchRequest search, ImmutableArray<PrimaryKey>? keys = null) =>
+        new(search, hits => _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK))) { Keys = keys };
 
     private Task SearchAsync(ReadView part, HitCollector hits, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
         TimeSlicedWork.RunAsync(part, keys is null && part.IsShort, () =>

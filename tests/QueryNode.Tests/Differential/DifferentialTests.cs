@@ -25,7 +25,7 @@ public sealed class DifferentialTests
     {
         await using var scenario = await Scenario.StartAsync(state, deletes);
         // These states differ from another one only in the index of dense vectors.
-        var isDenseOnly = state is State.GrowingGraph or (> State.Graph and <= State.Lists) or State.ColdIndex or State.ColdLists
+        var isDenseOnly = state is State.GrowingGraph or (> State.Graph and <= State.Lists) or State.ColdLists
             && Environment.GetEnvironmentVariable("MINIMILVUS_LONG") != "1";
         await CompareAsync(scenario, s_searches.Where(s => !isDenseOnly || !s.Request.Queries.IsEmpty), isDenseOnly ? [] : Cases.Queries());
 

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Index.Cold;
 using MiniMilvus.Index.Hnsw;
@@ -29,13 +30,14 @@ internal static class IndexFiles
         var path = ObjectPaths.IndexFile(segment.Collection, segment.Partition, segment.Id, index.Id, 1);
         var record = new SegmentIndexRecord(
             index.Id, index.Field, path, await IndexFile.WriteAsync(world.Objects, path, index.Id, indexed, content, default));
-        if (state < State.ColdIndex || column is not FloatVectorColumn)
+        if (state < State.ColdIndex || (column is SparseVectorColumn && index.Metric != MetricType.BM25))
         {
             return record;
         }
 
-        var source = ContiguousVectors.Of(index.Metric, column);
-        var (file, head) = await ColdIndexBuilder.BuildAsync(source, indexed.Checksum, world.Pool, 1, default);
+        var (file, head) = column is FloatVectorColumn
+            ? await ColdIndexBuilder.BuildAsync(ContiguousVectors.Of(index.Metric, column), indexed.Checksum, world.Pool, 1, default)
+            : await ColdPostingsWriter.BuildAsync(column, content, indexed.Checksum, world.Pool, default);
         await world.Objects.PutAsync(ObjectPaths.ColdIndexOf(path), new ReadOnlySequence<byte>(file), PutCondition.Always, default);
         return record with { ColdHeadBytes = head, ColdBytes = file.Length };
     }
