@@ -15,6 +15,9 @@ internal interface IFilterSource
     /// <summary>The consecutive rows that are stored together with a row.</summary>
     (ImmutableArray<Column> Columns, int FirstRow, int Rows) ColumnsOf(int row);
 
+    /// <summary>The same columns, for reading a few scattered rows.</summary>
+    ImmutableArray<Column> PointColumnsOf(int row) => ColumnsOf(row).Columns;
+
     /// <summary>The scalar index of a prefix of the rows, in row order. It may be empty.</summary>
     ValueBlock[] BlocksOf(IndexedValue key);
 
@@ -139,7 +142,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
 
     private bool Matches(PredicateNode node, int row)
     {
-        var (columns, firstRow, _) = segment.ColumnsOf(row);
+        var (columns, firstRow) = (segment.PointColumnsOf(row), segment.ColumnsOf(row).FirstRow);
         Span<ulong> bit = [0];
         node.Evaluate(new ColumnBatch(columns, 1, stop) { Seed = seed, FirstRow = firstRow, Picked = new[] { row - firstRow } }, bit);
         return bit[0] != 0;
@@ -212,6 +215,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
                 candidates = 0;
             }
 
+            if (candidates < SampleRows) columns = segment.PointColumnsOf(row);
             for (; candidates > 0; candidates -= PickedRowsMax)
             {
                 var (picked, bits) = (new int[Math.Min(candidates, PickedRowsMax)], new ulong[PickedRowsMax / 64]);

@@ -122,7 +122,7 @@ internal sealed class ByteVectorSearch
 
     private ReadOnlySpan<byte> VectorAt(Segment segment, int row)
     {
-        var run = segment.RunOf(row);
+        var run = segment.PointRunOf(row);
         return run.Find(_request.VectorField) is BytesColumn column ? column.At(row - run.FirstRow).Span : default;
     }
 

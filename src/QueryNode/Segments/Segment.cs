@@ -118,6 +118,8 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
         return (run.Columns, run.FirstRow, run.Rows);
     }
 
+    public ImmutableArray<Column> PointColumnsOf(int row) => PointRunOf(row).Columns;
+
     /// <summary>Appends the vector sources and indexes that a search of the first <paramref name="rows"/> rows must read.</summary>
     public abstract void AddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to);
 
