@@ -119,7 +119,11 @@ public sealed class QueryPageTests
         using var view = empty.Over([.. segments]);
         var request = new RetrieveRequest
         {
-            Collection = World.Collection, Channels = [], Guarantee = view.At, OutputFields = [World.Age], Limit = Limit,
+            Collection = World.Collection,
+            Channels = [],
+            Guarantee = view.At,
+            OutputFields = [World.Age],
+            Limit = Limit,
         };
         var node = new ReadServices(new(), new TestPool(), MemoryBudget.Unbounded.Messages, null!, null!);
         return World.Keys((await new SegmentRetriever(request, view, view, node).RunAsync(default)).Columns[0]);

@@ -74,15 +74,15 @@ internal static class Documents
 
     private static SearchRequest Search(
         string field, PlaceholderType type, ReadOnlySpan<byte> query, string filter = "", int limit = 10) => new()
-    {
-        CollectionName = Collection,
-        Dsl = filter,
-        ConsistencyLevel = ConsistencyLevel.Strong,
-        OutputFields = { "text", "meta" },
-        SearchParams = { Pair("topk", $"{limit}"), Pair("anns_field", field) },
-        PlaceholderGroup = new PlaceholderGroup
         {
-            Placeholders = { new PlaceholderValue { Type = type, Values = { ByteString.CopyFrom(query) } } },
-        }.ToByteString(),
-    };
+            CollectionName = Collection,
+            Dsl = filter,
+            ConsistencyLevel = ConsistencyLevel.Strong,
+            OutputFields = { "text", "meta" },
+            SearchParams = { Pair("topk", $"{limit}"), Pair("anns_field", field) },
+            PlaceholderGroup = new PlaceholderGroup
+            {
+                Placeholders = { new PlaceholderValue { Type = type, Values = { ByteString.CopyFrom(query) } } },
+            }.ToByteString(),
+        };
 }

@@ -23,7 +23,10 @@ public sealed class ColdTextTests
 
     private static readonly FieldSchema s_text = new()
     {
-        Id = new(105), Name = "t", Type = DataType.VarChar, IsNullable = true,
+        Id = new(105),
+        Name = "t",
+        Type = DataType.VarChar,
+        IsNullable = true,
         TypeParams = ImmutableSortedDictionary<string, string>.Empty.Add("enable_analyzer", "true").Add("enable_match", "true"),
     };
 
@@ -104,7 +107,10 @@ public sealed class ColdTextTests
     private static Task<SearchResult> SearchAsync(World world, LazyNode lazy, ulong at, string filter, params string[] queries) =>
         world.SearchAsync(at, [], 40, filter, r => r with
         {
-            VectorField = s_terms.Id, Metric = MetricType.BM25, IsExact = true, QueryCount = queries.Length,
+            VectorField = s_terms.Id,
+            Metric = MetricType.BM25,
+            IsExact = true,
+            QueryCount = queries.Length,
             ByteQueries = [.. queries.Select(q => TokenCounts.Of(s_analyzer, q))],
         }, lazy.Node);
 
