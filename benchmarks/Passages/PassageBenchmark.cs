@@ -181,7 +181,13 @@ internal sealed class PassageBenchmark : IAsyncDisposable
 
     private async Task SearchUncachedAsync()
     {
-        foreach (var name in (string[])["dense", "a tenth", "hybrid"])
+        // A recall sample scans the vectors through their second mapping, after which the kernel no longer evicts them on request.
+        await _server.KillAsync();
+        await DisposeAsync();
+        _server = await ServerProcess.StartAsync(_server.Folder, "--queryNode.measuresRecall", "false", "--scrub.interval", "0s");
+        _workload.Client = _server.Connect();
+        await RetryAsync(() => _workload.HybridAsync(0, ConsistencyLevel.Strong));
+        foreach (var name in (string[])["dense", "hybrid", "a tenth"])
         {
             for (var i = 0; i < 300; i++)
             {
