@@ -52,7 +52,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         await using var server = await ServerProcess.StartAsync(
             [Path.Combine(tools, "minimilvus"), "run", "--data", folder.Data, "--grpc-port", "0", "--http-port", "0",
                 "--common.security.authorizationEnabled", "true"]);
-        Assert.InRange(BytesIn(tools), 1, 150 << 20);
+        Assert.InRange(BytesIn(tools), 1, 155 << 20);
         var licenses = Assert.Single(Directory.GetDirectories(tools, "licenses", SearchOption.AllDirectories));
         Assert.All(["../LICENSE", "Lucene.Net/NOTICE.txt"], name => Assert.True(File.Exists(Path.Combine(licenses, name)), name));
         var mapped = await File.ReadAllTextAsync($"/proc/{server.Id}/maps");

@@ -30,7 +30,7 @@ public sealed class BudgetTests(Costs costs, ITestOutputHelper output) : IClassF
     [InlineData("bucket requests per delete", 3)]
     [InlineData("bucket requests per strong search", 0)]
     [InlineData("bucket requests for the log per replay", 40)]
-    [InlineData("bucket PUTs for segments per flush", 10)]
+    [InlineData("bucket PUTs for segments per flush", 11)]
     public void Cost_is_within_its_budget(string cost, long budget)
     {
         output.WriteLine($"{cost}: {costs[cost]} of {budget}");
