@@ -6,9 +6,9 @@ namespace MiniMilvus.Embedded.Tests;
 public sealed class DamagedBlockTests : IDisposable
 {
     private const int Rows = 1100, Dimension = 1024;
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory();
+    private readonly TemporaryFolder _folder = new();
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose() => _folder.Delete();
 
     [Theory, InlineData(true), InlineData(false), Trait("Speed", "Slow")]
     public async Task Read_or_scrub_has_the_file_rewritten_and_no_answer_is_wrong(bool isRead)
@@ -51,8 +51,8 @@ public sealed class DamagedBlockTests : IDisposable
     }
 
     private IEnumerable<string> VectorFiles() =>
-        _folder.GetFiles("*.col", SearchOption.AllDirectories).Where(file => file.Length > Rows * Dimension).Select(file => file.FullName);
+        Directory.GetFiles(_folder.Path, "*.col", SearchOption.AllDirectories).Where(file => new FileInfo(file).Length > Rows * Dimension);
 
     private Task<EmbeddedMilvus> OpenAsync(string scrubInterval) =>
-        EmbeddedMilvus.OpenAsync(_folder.FullName, new() { Settings = [.. AnyDisk.Settings, new("Scrub:Interval", scrubInterval)] });
+        EmbeddedMilvus.OpenAsync(_folder.Path, new() { Settings = [.. AnyDisk.Settings, new("Scrub:Interval", scrubInterval)] });
 }

@@ -13,14 +13,14 @@ public sealed class MappedColumnTests : IDisposable
 {
     private const int Rows = 1100, RowBytes = 4096;
     private static readonly FieldId s_key = new(100), s_field = new(101);
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory();
+    private readonly TemporaryFolder _folder = new();
     private SegmentReader _reader = null!;
 
     private SegmentFile Stored => _reader.Manifest.Files.Single(file => file.Field == s_field);
 
-    private string FilePath => Path.Combine(_folder.FullName, "objects", Stored.Path);
+    private string FilePath => Path.Combine(_folder.Path, "objects", Stored.Path);
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose() => _folder.Delete();
 
     [Theory, InlineData("floats"), InlineData("narrow"), InlineData("text"), InlineData("nulls")]
     public async Task No_flipped_bit_changes_a_row(string kind)
@@ -80,7 +80,7 @@ public sealed class MappedColumnTests : IDisposable
             _ => new StringColumn(
                 s_field, Array.ConvertAll(keys, _ => random.GetHexString(RowBytes)), kind == "text" ? null : new bool[Rows]),
         };
-        var store = await LocalObjectStore.OpenAsync(new RealDisk(_folder.FullName), "objects", default);
+        var store = await LocalObjectStore.OpenAsync(new RealDisk(_folder.Path), "objects", default);
         var origin = new SegmentOrigin(new(1), new(2), new(3), VChannel.Of(new("p"), new(2), 0), 0, new(1), kind[0], default, default);
         var rows = new RowBatch(s_key, [new ScalarColumn<long>(s_key, DataType.Int64, keys), column]);
         _reader = await SegmentReader.OpenAsync(store, (await SegmentWriter.WriteAsync(store, origin, rows, keys, default)).Path, default);
