@@ -1,5 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Storage.Catalog;
@@ -30,6 +31,29 @@ public sealed class ManyCollectionsTests
         var named = world.Coordinator.Applied.Skip(commits).OfType<AdvanceLogCheckpoint>()
             .SelectMany(c => c.Held.Select(h => h.Channel).Concat(c.Released));
         Assert.Equal([busy], named.Distinct());
+    }
+
+    /// <summary>S3: the log may get no further message that would start another commit.</summary>
+    [Fact]
+    public async Task Checkpoint_of_the_log_advances_before_the_catalog_view_shows_its_first_commit()
+    {
+        await using var world = new World();
+        var (idle, dropped) = (await world.CreateCollectionAsync(1), await world.CreateCollectionAsync(2));
+        var commits = 0;
+        await using var node = world.Start((operation, _) =>
+        {
+            if (operation == $"commit {nameof(AdvanceLogCheckpoint)}" && ++commits == 1)
+            {
+                world.ViewStore.Delay();
+            }
+
+            return Fault.None;
+        });
+        await node.Role.DrainAsync(World.PChannel, world.Log.LastTick, default);
+
+        await node.Role.DrainAsync(World.PChannel, world.Log.Append(dropped, new DropCollectionBody(dropped.Collection)), default);
+
+        Assert.Equal(world.Log.End, (await world.View.RefreshAsync(default)).CheckpointOf(idle)!.Position);
     }
 
     /// <summary>S16: the shard may have another segment in the part of the log that the replay has not reached.</summary>

@@ -43,7 +43,9 @@ internal sealed class Checkpointer(NodeContext context, ChannelLease lease, Shar
         var (batch, isAwaited) = (Collect(consumed), IsAwaited || lease.Drain is not null);
         IsAwaited = false;
         var changed = batch.Held.Select(h => h.Shard).Concat(batch.Released).ToList();
-        var followersLag = consumed.Position > _committed.Position && context.Catalog.Current.LogCheckpoints.ContainsKey(lease.Channel);
+
+        // The catalog view may not show the log's first checkpoint yet. If there is none, the coordinator ignores a commit without shards.
+        var followersLag = CanRelease && consumed.Position > _committed.Position;
         if (changed.Count == 0 && !followersLag)
         {
             return null;

@@ -33,7 +33,8 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
     public World(TimeProvider? time = null)
     {
         Time = time ?? TimeProvider.System;
-        View = new CatalogView(_meta, TimeProvider.System);
+        ViewStore = new LateMetaStore(_meta);
+        View = new CatalogView(ViewStore, TimeProvider.System);
         Coordinator = new SegmentCoordinator(_meta) { Oracle = FakeCoordinator.OracleOf(TimeProvider.System) };
         _view = View.RunAsync(_stop.Token);
         _ = SetVersionAsync(ProtocolVersion.Current); // A store in memory completes it at once.
@@ -46,6 +47,7 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
     public FakeLog Log { get; } = new(PChannel);
     public MemoryObjectStore Objects { get; } = new();
     public CatalogView View { get; }
+    public LateMetaStore ViewStore { get; }
     public SegmentCoordinator Coordinator { get; }
     public System.Collections.Concurrent.ConcurrentQueue<StationEvent> Events { get; } = new();
     public Func<VChannel, CollectionId, ValueTask> OnSeal { get; set; } = (_, _) => default;
