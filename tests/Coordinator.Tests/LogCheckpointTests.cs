@@ -77,8 +77,20 @@ public sealed class LogCheckpointTests : IDisposable
 
         await _role.ExecuteAsync(new DropCollection("default", "c1"), default);
         await AdvanceAsync(2, to: 9, released: shards);
+        await AdvanceAsync(3, to: 10);
 
         Assert.Empty((await CatalogAsync()).LogCheckpoints);
+    }
+
+    [Fact]
+    public async Task Drop_deletes_the_checkpoint_of_a_held_shard()
+    {
+        var shards = await StartAsync(2);
+        await AdvanceAsync(1, to: 5, held: shards, heldAt: 2);
+
+        await _role.ExecuteAsync(new DropCollection("default", "c0"), default);
+
+        Assert.Equal([shards[1]], (await CatalogAsync()).StoredCheckpoints.Keys);
     }
 
     [Fact]

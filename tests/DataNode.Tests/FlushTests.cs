@@ -100,21 +100,22 @@ public sealed class FlushTests
         await Truth.CheckAsync(world, snapshot);
     }
 
+    /// <summary>The shard's own checkpoint does not advance: the coordinator deletes it when it finishes the drop.</summary>
     [Fact]
-    public async Task Rows_of_a_dropped_collection_are_discarded_and_its_checkpoint_advances()
+    public async Task Rows_of_a_dropped_collection_are_discarded_and_the_checkpoint_of_the_log_advances()
     {
         await using var world = new World();
         await using var node = world.Start();
         var shard = await world.CreateCollectionAsync(10);
-        // Else the node may meet the drop before it has heard of the collection, and forget it.
-        await world.View.RefreshAsync(CancellationToken.None);
         var segment = await world.CreateSegmentAsync(shard);
-        world.Log.Append(shard, World.Insert(shard, segment, 1, 2), World.Delete(shard, 1));
+        var written = world.Log.Append(shard, World.Insert(shard, segment, 1, 2), World.Delete(shard, 1));
+        await node.Role.DrainAsync(World.PChannel, written, default);
+        Assert.NotEqual(0, world.Memory.ReservedBytes);
+
         world.Log.Append(shard, new DropCollectionBody(new CollectionId(10)));
-        var end = world.Log.End;
 
-        await world.UntilAsync(s => s.CheckpointOf(shard)?.Position >= end);
-
+        await world.UntilAsync(s => s.LogCheckpoints.GetValueOrDefault(World.PChannel)?.Position == world.Log.End);
+        Assert.Equal(0, world.Memory.ReservedBytes);
         Assert.Equal(0, world.Objects.TotalBytes);
         Assert.Equal(SegmentState.Growing, world.View.Current.FindSegment(new CollectionId(10), segment)!.State);
     }
