@@ -181,6 +181,9 @@ internal sealed class PassageBenchmark : IAsyncDisposable
 
     private async Task SearchUncachedAsync()
     {
+        await _workload.Collection.FlushAsync(); // Growing segments have no files to evict.
+        await SettleAsync("flushed", Stopwatch.StartNew());
+
         // A recall sample scans the vectors through their second mapping, after which the kernel no longer evicts them on request.
         await _server.KillAsync();
         await DisposeAsync();
