@@ -58,7 +58,6 @@ public sealed class ScrubTests : IDisposable
         using var stop = new CancellationTokenSource();
         var running = scrub.RunAsync(stop.Token);
         await RoundAsync(scrub, 1);
-        await Task.Delay(50);
         Assert.False(running.IsCompleted, running.Exception?.Message);
         stop.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
@@ -107,12 +106,8 @@ public sealed class ScrubTests : IDisposable
     {
         for (var seconds = 0; ; seconds++)
         {
-            // In real time a round takes milliseconds; virtual time waits for it only where the scrub rests.
-            for (var look = 0; look < (seconds < 3600 ? 0 : 30) && scrub.Rounds < round; look++)
-            {
-                await Task.Delay(10);
-            }
-
+            // The clock moves only while the scrub sleeps, so reading takes no virtual time on any machine.
+            await _time.DueWithinAsync(TimeSpan.MaxValue);
             if (scrub.Rounds >= round)
             {
                 return seconds;
