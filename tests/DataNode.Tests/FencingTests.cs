@@ -30,16 +30,16 @@ public sealed class FencingTests
         await using var next = world.Start();
         await world.DeposeFirstAsync();
         await world.ManualFlushAsync(shard);
-        var before = world.Coordinator.Applied.Count;
+        var before = (await world.Coordinator.AppliedAsync()).Count;
         wake.SetResult();
         await old.DisposeAsync(); // behind what it was about to commit
 
-        Assert.Equal(before, world.Coordinator.Applied.Count(c => c.Term == new Term(1) || c.Term == new Term(2)));
-        var flush = Assert.Single(world.Coordinator.Applied.OfType<CommitFlush>());
+        Assert.Equal(before, (await world.Coordinator.AppliedAsync()).Count(c => c.Term == new Term(1) || c.Term == new Term(2)));
+        var flush = Assert.Single((await world.Coordinator.AppliedAsync()).OfType<CommitFlush>());
         Assert.Equal(new Term(2), flush.Term);
         var after = world.Log.Append(shard, World.Delete(shard, 2));
         await world.ManualFlushAsync(shard);
-        Assert.All(world.Coordinator.Applied.Skip(before), c => Assert.Equal(new Term(2), c.Term));
+        Assert.All((await world.Coordinator.AppliedAsync()).Skip(before), c => Assert.Equal(new Term(2), c.Term));
         await Truth.CheckAsync(world, world.View.Current);
         Assert.True(world.View.Current.CheckpointOf(shard)!.Tick >= after);
     }

@@ -18,7 +18,7 @@ public sealed class ManyCollectionsTests
         var (busy, idle) = (await world.CreateCollectionAsync(1), await CreateAsync(world, 90));
         await world.UntilAsync(s => s.CheckpointOf(idle[^1])?.Position == world.Log.End && s.StoredCheckpoints.IsEmpty);
         await node.Role.DrainAsync(World.PChannel, world.Log.LastTick, default);
-        var commits = world.Coordinator.Applied.Count;
+        var commits = (await world.Coordinator.AppliedAsync()).Count;
 
         var (segment, start) = (await world.CreateSegmentAsync(busy), world.Log.Messages[^1].Position);
         world.Log.Append(busy, World.Insert(busy, segment, 1, 2));
@@ -28,7 +28,7 @@ public sealed class ManyCollectionsTests
         await world.ManualFlushAsync(busy, segment);
         await world.UntilAsync(s => s.StoredCheckpoints.IsEmpty);
         await node.Role.DrainAsync(World.PChannel, world.Log.LastTick, default);
-        var named = world.Coordinator.Applied.Skip(commits).OfType<AdvanceLogCheckpoint>()
+        var named = (await world.Coordinator.AppliedAsync()).Skip(commits).OfType<AdvanceLogCheckpoint>()
             .SelectMany(c => c.Held.Select(h => h.Channel).Concat(c.Released));
         Assert.Equal([busy], named.Distinct());
     }

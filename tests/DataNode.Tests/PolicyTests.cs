@@ -206,7 +206,7 @@ public sealed class PolicyTests
         var shard = await world.CreateCollectionAsync(10);
         await world.ManualFlushAsync(shard);
         await world.UntilAsync(s => s.CheckpointOf(shard)!.Position == world.Log.End);
-        var commits = world.Coordinator.Applied.Count;
+        var commits = (await world.Coordinator.AppliedAsync()).Count;
 
         for (var i = 0; i < 100; i++)
         {
@@ -216,7 +216,7 @@ public sealed class PolicyTests
         // The next message shows that the ticks were consumed.
         var tick = world.Log.Append(shard, new ManualFlushBody(new CollectionId(10), []));
         await world.UntilAsync(s => World.IsFlushed(s, shard, tick));
-        Assert.Equal(commits + 1, world.Coordinator.Applied.Count);
+        Assert.Equal(commits + 1, (await world.Coordinator.AppliedAsync()).Count);
     }
 
     [Fact]

@@ -18,9 +18,14 @@ internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
     private readonly CompactionCatalog _compactions = new(meta, new TermFence(meta), NullLogger.Instance);
     private readonly CheckpointCatalog _checkpoints = new(meta, new TermFence(meta));
     private readonly DeleteFileCatalog _deletes = new(meta, new TermFence(meta));
+    private readonly List<SegmentCommit> _applied = [];
 
-    /// <summary>Every commit that changed something, in order.</summary>
-    public List<SegmentCommit> Applied { get; } = [];
+    /// <summary>Every commit that changed something, in order. Waits for a running commit, which the catalog may already show.</summary>
+    public async Task<List<SegmentCommit>> AppliedAsync()
+    {
+        using var turn = await _gate.EnterAsync(default);
+        return [.. _applied];
+    }
 
     public override async ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
     {
@@ -69,10 +74,7 @@ internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
         };
         if (changed)
         {
-            lock (_lock)
-            {
-                Applied.Add(commit);
-            }
+            _applied.Add(commit);
         }
     }
 
@@ -97,6 +99,11 @@ internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
     public override async ValueTask<Term> AcquireDataChannelAsync(long nodeId, PChannel channel, CancellationToken ct)
     {
         using var turn = await _gate.EnterAsync(ct);
+        if (_registered.Values.Contains(nodeId) && await meta.GetAsync(CatalogKeys.Session(nodeId), ct) is null)
+        {
+            throw MiniMilvusException.Fenced($"the session of node {nodeId} has ended");
+        }
+
         long term;
         lock (_lock)
         {
