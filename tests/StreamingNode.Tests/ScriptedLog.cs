@@ -9,6 +9,7 @@ namespace MiniMilvus.StreamingNode.Tests;
 /// <summary>A log in memory whose durability the test decides: entries wait until they are released, or fail.</summary>
 internal sealed class ScriptedLog : IWoodpecker
 {
+    private readonly Lock _lock = new();
     private readonly AsyncSignal _changed = new();
     private readonly List<byte[]> _entries = [];
     private readonly List<TaskCompletionSource> _pending = [];
@@ -48,10 +49,10 @@ internal sealed class ScriptedLog : IWoodpecker
 
     public void Release(int count)
     {
+        using var scope = _lock.EnterScope();
         for (var i = 0; i < count; i++)
         {
-            _pending[Durable].SetResult();
-            Durable++;
+            _pending[Durable++].SetResult();
         }
 
         _changed.Pulse();
@@ -59,6 +60,7 @@ internal sealed class ScriptedLog : IWoodpecker
 
     public void FailPending(Exception reason)
     {
+        using var scope = _lock.EnterScope();
         foreach (var pending in _pending.Skip(Durable))
         {
             pending.TrySetException(reason);
@@ -102,9 +104,9 @@ internal sealed class ScriptedLog : IWoodpecker
                 throw MiniMilvusException.Unavailable("the store of the log is busy");
             }
 
-            while (at >= Durable)
+            for (var changed = _changed.Next; at >= Durable; changed = _changed.Next)
             {
-                await _changed.Next.WaitAsync(ct);
+                await changed.WaitAsync(ct);
             }
 
             var (entry, block) = (_entries[(int)at], ReusesBlocks ? new byte[4096 + (4 * _entries[(int)at].Length)] : _entries[(int)at]);
@@ -174,7 +176,12 @@ internal sealed class ScriptedLog : IWoodpecker
                 throw refusal;
             }
 
-            PendingAppend[] placed = [.. entries.Select(Append)];
+            PendingAppend[] placed;
+            lock (log._lock)
+            {
+                placed = [.. entries.Select(Append)];
+            }
+
             await (placed.Length > 0 ? log.Told.WaitAsync(ct) : Task.CompletedTask);
             return placed;
         }
