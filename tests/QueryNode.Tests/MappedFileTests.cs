@@ -248,6 +248,7 @@ public sealed class MappedFileTests
         world.Insert(10, s_keys);
         world.Insert(11, [1000], segment: 2);
         world.Tick(21);
+        await world.KeysAsync(21); // Messages that are not applied yet would hold back the log too.
         var record = await world.FlushAsync(1);
         await world.Journal.WaitAsync(6003);
         world.Files.IsAway = key => key.EndsWith(".idx", StringComparison.Ordinal);

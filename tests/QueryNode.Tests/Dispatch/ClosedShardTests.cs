@@ -36,12 +36,23 @@ public sealed class ClosedShardTests
         Assert.Equal(
             [$"{world.Channels[1]}: shard released"], world.Journal.Lines.Where(l => l.EndsWith("released", StringComparison.Ordinal)));
 
-        await world.Log.ReadsAsync(1);
-        var reads = world.Log.Readers;
         world.Delete(22, [1], shard: 1);
+        world.Tick(23); // If the old runner is still exiting, the new one starts its own read, which needs a tick to catch up.
         await world.Journal.WaitAsync(CaughtUp, 3);
         Assert.Equal([0, 2], (await world.KeysAsync(22)).Order());
-        Assert.Equal(reads, world.Log.Readers);
+    }
+
+    [Fact]
+    public async Task Write_opens_a_closed_shard_without_another_read_of_the_log()
+    {
+        await using var world = await FlushedAsync(s_many);
+        await world.KeysAsync(20, change: r => r with { Channels = [world.Channels[0]] });
+
+        world.Delete(22, [1], shard: 1);
+
+        await world.Journal.WaitAsync(CaughtUp, 2);
+        Assert.Equal([0], await world.KeysAsync(22));
+        Assert.Equal(1, world.Log.Readers);
     }
 
     [Fact]
