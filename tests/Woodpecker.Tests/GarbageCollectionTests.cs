@@ -168,17 +168,14 @@ public sealed class GarbageCollectionTests
     public async Task Segment_truncated_by_an_older_version_is_kept_for_the_whole_retention_time()
     {
         var (objects, meta, time) = (new MemoryObjectStore(), new MemoryMetaStore(TimeProvider.System), new ManualTime());
-        await using var log = new ObjectWoodpecker(objects, new DeafMetaStore(meta),
-            Options with { RetentionTime = TimeSpan.FromMinutes(1) }, time, NoStations.Instance, "writer");
-        await log.CreateAsync(TestLog.Name, Never);
-        var writer = await log.OpenWriterAsync(TestLog.Name, new Term(1), Never);
-        await AppendAsync(writer, 50);
-        await log.TruncateAsync(TestLog.Name, new LogPosition(1, 0), Never);
+        var options = Options with { RetentionTime = TimeSpan.FromMinutes(1) };
+        await (await TruncatedAsync(objects, meta, options, time)).DisposeAsync();
         var key = LogKeys.Segment(TestLog.Name, 0);
         var written = Encoding.UTF8.GetString((await meta.GetAsync(key, Never))!.Value.Span);
         var older = written[..written.IndexOf(",\"truncatedAt\"", StringComparison.Ordinal)] + "}";
         await meta.TransactAsync([], [new MetaOperation.Put(key, Encoding.UTF8.GetBytes(older))], Never);
         time.Advance(TimeSpan.FromHours(1));
+        await using var log = new ObjectWoodpecker(objects, new DeafMetaStore(meta), options, time, NoStations.Instance, "next");
         await log.CollectAsync(TestLog.Name, Never);
         Assert.Contains("truncatedAt", Encoding.UTF8.GetString((await meta.GetAsync(key, Never))!.Value.Span), StringComparison.Ordinal);
         time.Advance(TimeSpan.FromMinutes(1));
