@@ -41,11 +41,15 @@ public sealed class RemoteStreamingHandlerTests
         var handler = new RemoteStreamingHandler(connections.Connect(node.LocalEndpoint.ToString()!), connections.Close);
         var append = AppendAsync(handler);
         using var accepted = await node.AcceptTcpClientAsync();
+        await accepted.GetStream().ReadExactlyAsync(new byte[1]); // gRPC leaves a socket that is still connecting to its finalizer.
         handler.Dispose();
         Assert.Equal(ErrorKind.OutcomeUnknown, (await Assert.ThrowsAsync<MiniMilvusException>(() => append)).Kind);
         Assert.Equal(ErrorKind.Fenced, (await Assert.ThrowsAsync<MiniMilvusException>(() => AppendAsync(handler))).Kind);
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        await accepted.GetStream().CopyToAsync(Stream.Null, limit.Token); // to its end
+        var end = await Record.ExceptionAsync(() => accepted.GetStream().CopyToAsync(Stream.Null, limit.Token));
+
+        // .NET resets a connection whose socket is disposed during an operation.
+        Assert.True(end is null or { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionReset } }, $"{end}");
     }
 
     [Fact]
