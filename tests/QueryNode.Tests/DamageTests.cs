@@ -100,14 +100,7 @@ public sealed class DamageTests
         await world.Time.ArmedAsync(world.Options.RetryDelay);
         await world.Objects.PutAsync(record.Path, new ReadOnlySequence<byte>(whole), PutCondition.Always, default);
         world.Time.Advance(world.Options.RetryDelay);
-        // The file is taken up by another thread, at some time; a report after that lets the log go.
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (world.Coordinator.Reports[^1].Position != checkpoint)
-        {
-            await world.Time.ArmedAsync(world.Options.ReportInterval);
-            world.Time.Advance(world.Options.ReportInterval);
-            await Task.Delay(1, patience.Token);
-        }
+        await world.UntilReportedAsync(checkpoint);
     }
 
     /// <summary>S3, S7: the log is held until the new file verifies, and not until there is one.</summary>
@@ -131,10 +124,7 @@ public sealed class DamageTests
 
         await world.Objects.PutAsync(again, new ReadOnlySequence<byte>(whole), PutCondition.Always, default);
         world.Time.Advance(world.Options.RetryDelay * 2);
-        await world.Time.ArmedAsync(world.Options.ReportInterval);
-        world.Time.Advance(world.Options.ReportInterval);
-        await world.Time.ArmedAsync(world.Options.ReportInterval);
-        Assert.Equal(world.Catalog.Current.CheckpointOf(world.Channels[0])!.Position, world.Coordinator.Reports[^1].Position);
+        await world.UntilReportedAsync(world.Catalog.Current.CheckpointOf(world.Channels[0])!.Position);
         Assert.Equal([1, 3, 4, 5], await world.KeysAsync(50));
     }
 

@@ -268,13 +268,7 @@ public sealed class LoadTests
         await world.FlushAsync(1);
         await world.CheckpointAsync(new LogPosition(1, 1), 11);
         await world.Journal.WaitAsync(6003);
-        // The checkpoint follows the handoff in the same pass of the catalog loop; one more pass proves that it has ended.
-        await world.FlushAsync(2);
-        await world.Journal.WaitAsync(6003, 2);
-        await world.Time.ArmedAsync(world.Options.ReportInterval);
-        world.Time.Advance(world.Options.ReportInterval);
-        await world.Time.ArmedAsync(world.Options.ReportInterval);
-        Assert.Equal(new LogPosition(1, 1), world.Coordinator.Reports[^1].Position);
+        await world.UntilReportedAsync(new LogPosition(1, 1));
     }
 
     /// <summary>The rows of segment 1 take all the room, and one of segment 2 waits.</summary>

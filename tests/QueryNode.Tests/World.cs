@@ -305,6 +305,16 @@ internal sealed class World : IAsyncDisposable
         CatalogKeys.Checkpoint(Channels[shard]),
         CatalogCodec.Encode(new ChannelCheckpoint(Channels[shard], position, new Timestamp(Base + tick), new Term(1))));
 
+    /// <summary>Advances the clock until the node reports that it needs the log from this position.</summary>
+    public Task UntilReportedAsync(LogPosition position) => Cold.LazyNode.UntilAsync(() =>
+    {
+        Time.Advance(Options.ReportInterval);
+        lock (Coordinator.Reports)
+        {
+            return Coordinator.Reports is [.., var last] && last.Position == position;
+        }
+    });
+
     public async Task DeleteFileAsync(
         long id, IReadOnlyList<(long Key, ulong Tick)> deletes, LogPosition until, int shard = 0, LogPosition from = default)
     {

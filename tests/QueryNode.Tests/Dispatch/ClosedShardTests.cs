@@ -78,12 +78,7 @@ public sealed class ClosedShardTests
         await world.KeysAsync(30);
         await CheckpointLogAsync(world, 30);
 
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
-        while (world.Coordinator.Reports[^1].Position != world.Log.End)
-        {
-            world.Time.Advance(world.Options.ReportInterval);
-            await Task.Delay(1, limit.Token);
-        }
+        await world.UntilReportedAsync(world.Log.End);
 
         Assert.Equal(world.Log.End, world.Catalog.Current.CheckpointOf(world.Channels[0])!.Position);
     }
@@ -123,11 +118,7 @@ public sealed class ClosedShardTests
         world.Log.Append(new VChannel("p_6v0"), world.Base + 30, new Core.Messages.ManualFlushBody(new CollectionId(6), []));
         await CheckpointLogAsync(world, 30);
         world.Tick(31);
-        await LazyNode.UntilAsync(() =>
-        {
-            world.Time.Advance(world.Options.ReportInterval);
-            return world.Coordinator.Reports is [.., var last] && last.Position == world.Log.End;
-        });
+        await world.UntilReportedAsync(world.Log.End);
         var reports = world.Coordinator.Reports.Count;
 
         Assert.Equal([0, 1], (await world.KeysAsync(31)).Order());
