@@ -106,10 +106,14 @@ public sealed partial class CompactionTests
             shard = await WrittenAsync(world, seed: 4, segments: 2);
         }
 
-        await world.Objects.DeleteAsync(world.View.Current.DeleteFilesOf(shard).Values.Last().Path, default);
+        var lost = world.View.Current.DeleteFilesOf(shard).Values.Last().Path;
+        await world.Objects.DeleteAsync(lost, default);
         world.Options = world.Options with { Compaction = Eager };
         await using var node = world.Start();
-        await CompactionTruth.CheckAsync(world, await world.UntilAsync(s => Flushed(s).Count == 1), shard);
+
+        // The compaction may finish before the repair, with only the deletes that precede the lost file.
+        var repaired = await world.UntilAsync(s => Flushed(s).Count == 1 && s.DeleteFilesOf(shard).Values.All(f => f.Path != lost));
+        await CompactionTruth.CheckAsync(world, repaired, shard);
     }
 
     private static async Task DamageAsync(World world, SegmentRecord segment, string damage)

@@ -125,9 +125,13 @@ public sealed class PolicyTests
         var asked = 0;
         world.OnSeal = async (_, _) =>
         {
-            world.Log.Append(shard, World.Flush(shard, segment));
+            asked++;
+
+            // The successor comes first, because a shard without unflushed data is forgotten together with its last request.
+            var previous = segment;
             segment = await world.CreateSegmentAsync(shard);
-            world.Log.Append(shard, World.Insert(shard, segment, ++asked + 1));
+            world.Log.Append(shard, World.Flush(shard, previous));
+            world.Log.Append(shard, World.Insert(shard, segment, asked + 1));
         };
         await using var node = world.Start();
         for (var i = 0; i < 50; i++)
