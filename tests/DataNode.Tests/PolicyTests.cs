@@ -115,31 +115,51 @@ public sealed class PolicyTests
     }
 
     /// <summary>Memory may be short for long, because of what is loaded: to seal small segments gives next to nothing back.</summary>
-    [Fact]
-    public async Task Small_segments_are_not_sealed_one_after_the_other_while_memory_is_short()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Small_segments_are_not_sealed_one_after_the_other_while_memory_is_short(bool isCleanInBetween)
     {
         await using var world = new World { Memory = new MemoryBudget(100, () => 80) };
+        world.Options = world.Options with { SealRequestInterval = 5 * Minute };
         var (shard, other) = (await world.CreateCollectionAsync(10), await world.CreateCollectionAsync(20));
-        var segment = await world.CreateSegmentAsync(shard);
-        world.Log.Append(shard, World.Insert(shard, segment, 1));
-        var asked = 0;
-        world.OnSeal = async (_, _) =>
-        {
-            asked++;
-
-            // The successor comes first, because a shard without unflushed data is forgotten together with its last request.
-            var previous = segment;
-            segment = await world.CreateSegmentAsync(shard);
-            world.Log.Append(shard, World.Flush(shard, previous));
-            world.Log.Append(shard, World.Insert(shard, segment, asked + 1));
-        };
+        var first = await world.CreateSegmentAsync(shard);
+        world.Log.Append(shard, World.Insert(shard, first, 1));
+        var asked = System.Threading.Channels.Channel.CreateUnbounded<VChannel>();
+        world.OnSeal = (channel, _) => asked.Writer.WriteAsync(channel);
         await using var node = world.Start();
+        Assert.Equal(shard, await AskedAsync());
+        if (isCleanInBetween)
+        {
+            await world.ManualFlushAsync(shard, first);
+            await world.ManualFlushAsync(other); // By the next checkpoint, the node has forgotten the clean shard.
+        }
+
+        world.Log.Append(shard, World.Insert(shard, await world.CreateSegmentAsync(shard), 2));
+        if (!isCleanInBetween)
+        {
+            world.Log.Append(shard, World.Flush(shard, first));
+        }
+
         for (var i = 0; i < 50; i++)
         {
             await world.ManualFlushAsync(other);
         }
 
-        Assert.Equal(1, asked);
+        Assert.Equal(0, asked.Reader.Count);
+        world.Log.Pass(6 * Minute);
+        Assert.Equal(shard, await AskedAsync());
+
+        async Task<VChannel> AskedAsync()
+        {
+            var next = asked.Reader.ReadAsync(Timeout()).AsTask();
+            while (!next.IsCompleted)
+            {
+                await world.ManualFlushAsync(other);
+            }
+
+            return await next;
+        }
     }
 
     [Theory]

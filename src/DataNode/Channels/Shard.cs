@@ -42,7 +42,6 @@ internal sealed class Shard(
     /// <summary>The checkpoint tick that a ManualFlush is waiting for.</summary>
     public Timestamp AwaitedTick { get; set; }
     public bool SealInFlight { get; set; }
-    public long? SealRequestedAt { get; set; }
 
     /// <summary>
     /// Whether the delete at this position is already in a delete file. This happens on replay if the previous worker committed the file

@@ -13,6 +13,10 @@ namespace MiniMilvus.DataNode.Channels;
 internal sealed class ShardScheduler(
     NodeContext context, ChannelLease lease, ShardSet shards, JobSet jobs, Checkpointer checkpointer, CancellationToken ct)
 {
+    // The requests of the last SealRequestInterval. A Shard cannot keep them, because it is forgotten as soon as it is clean.
+    private readonly Dictionary<VChannel, long> _sealRequestedAt = [];
+    private readonly Queue<(VChannel Channel, long At)> _sealRequests = new();
+
     /// <summary>The number of running jobs that will free buffer memory when they finish.</summary>
     public int UploadsInFlight { get; private set; }
 
@@ -161,7 +165,8 @@ internal sealed class ShardScheduler(
     /// <param name="freesMuch">Exempts a segment that was created since the last request.</param>
     public void RequestSeal(Shard shard, WriteBuffer buffer, string reason, long now, bool freesMuch = false)
     {
-        var isRecent = shard.SealRequestedAt is { } at && context.Time.GetElapsedTime(at, now) < context.Options.SealRequestInterval;
+        ExpireSealRequests(now);
+        var isRecent = _sealRequestedAt.ContainsKey(shard.Channel);
         freesMuch |= buffer.Bytes >= context.Options.SealWorthwhileBytes;
         if (shard.SealInFlight || (isRecent && (buffer.IsSealRequested || !freesMuch)))
         {
@@ -169,7 +174,8 @@ internal sealed class ShardScheduler(
         }
 
         shard.SealInFlight = true;
-        shard.SealRequestedAt = now;
+        _sealRequestedAt[shard.Channel] = now;
+        _sealRequests.Enqueue((shard.Channel, now));
         foreach (var growing in shard.Segments.Values)
         {
             growing.IsSealRequested = true;
@@ -181,6 +187,18 @@ internal sealed class ShardScheduler(
             await context.TryRequestSealAsync(shard.Channel, shard.Collection, ct);
             return new JobOutcome.SealRequested(shard);
         });
+    }
+
+    private void ExpireSealRequests(long now)
+    {
+        while (_sealRequests.TryPeek(out var oldest) && context.Time.GetElapsedTime(oldest.At, now) >= context.Options.SealRequestInterval)
+        {
+            _sealRequests.Dequeue();
+            if (_sealRequestedAt.GetValueOrDefault(oldest.Channel) == oldest.At)
+            {
+                _sealRequestedAt.Remove(oldest.Channel);
+            }
+        }
     }
 
     /// <summary>
