@@ -9,7 +9,7 @@ permissions:
 
 jobs:
   list:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     outputs:
       runs: ${{ steps.list.outputs.runs }}
@@ -25,7 +25,7 @@ jobs:
       fail-fast: false
       matrix:
         arguments: ${{ fromJSON(needs.list.outputs.runs) }}
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4

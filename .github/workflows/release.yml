@@ -12,7 +12,7 @@ jobs:
   build:
     strategy:
       matrix:
-        runner: [ubuntu-latest, ubuntu-24.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
         step: [packages, server, native, image, chart]
         exclude: # These files are the same on every processor.
           - { runner: ubuntu-24.04-arm, step: packages }
@@ -39,7 +39,7 @@ jobs:
   draft:
     if: github.ref_type == 'tag'
     needs: build
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: write
