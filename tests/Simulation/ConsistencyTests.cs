@@ -1,3 +1,4 @@
+using MiniMilvus.Simulation.Scheduling;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
@@ -7,7 +8,7 @@ namespace MiniMilvus.Simulation;
 [Trait("Slices", "All")]
 public sealed class ConsistencyTests(ITestOutputHelper output)
 {
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Histories_of_all_levels_keep_their_guarantees() =>
         WorldProcess.Run(output, ["consistency", .. WorldProcess.Seeds(4, whenLong: 200)]);
 }

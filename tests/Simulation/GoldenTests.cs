@@ -1,4 +1,5 @@
 using MiniMilvus.Simulation.Golden;
+using MiniMilvus.Simulation.Scheduling;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
@@ -17,7 +18,7 @@ public sealed class GoldenTests(ITestOutputHelper output)
     public static TheoryData<string> Exercises =>
         [.. Directory.GetFiles(ExerciseFolder, "*.script").Select(f => Path.GetFileNameWithoutExtension(f)).Order(StringComparer.Ordinal)];
 
-    [Theory]
+    [ConditionalTheory<KnownThreadPool>]
     [InlineData("tick")]
     [InlineData("cut")]
     [InlineData("delete")]
@@ -39,7 +40,7 @@ public sealed class GoldenTests(ITestOutputHelper output)
         WorldProcess.Run(output, "golden", file, $"{Worlds}");
     }
 
-    [Theory]
+    [ConditionalTheory<KnownThreadPool>]
     [MemberData(nameof(Exercises))]
     [Trait("Speed", "Slow")]
     public void Solution_of_an_exercise_is_what_happens(string exercise)

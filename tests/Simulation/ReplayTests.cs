@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using MiniMilvus.Course.Replays;
 using MiniMilvus.Simulation.Golden;
+using MiniMilvus.Simulation.Scheduling;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
@@ -27,7 +28,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [Theory]
+    [ConditionalTheory<KnownThreadPool>]
     [MemberData(nameof(Scripts))]
     public void Replay_has_every_step_and_refers_only_to_its_own_cells_and_nodes(string script)
     {
@@ -49,7 +50,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         }
     }
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Held_flush_is_in_flight_and_its_entry_is_lost_in_a_power_cut()
     {
         var steps = Save("Exercises/2-a-slow-disk.golden").Steps;
@@ -62,7 +63,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Empty(steps[^1].InFlight);
     }
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Stores_show_the_entries_on_their_own_disks()
     {
         var steps = Save("Exercises/9-two-stores-of-three.golden").Steps;
@@ -73,7 +74,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(CellState.Durable, steps[^1].Log.Single(c => c.Text == "c").State);
     }
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Failed_run_is_saved_with_a_verdict_at_the_step_that_failed()
     {
         var script = Path.Combine(_folder.Path, "hangs.script");
@@ -85,7 +86,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Contains(replay.Steps[^1].InFlight, m => m.From == "data node");
     }
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Verdict_names_the_first_violated_invariant()
     {
         var (recorder, state) = (new GoldenRecorder(), new ReplayState([], [], []));
@@ -97,7 +98,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(new ReplayVerdict(1, "W2", "acks come in log order", "0/4 follows 0/5"), recorder.Finish([], []).Replay.Verdict);
     }
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Page_cannot_overwrite_a_script()
     {
         var script = Path.Combine(_folder.Path, "mine.script");

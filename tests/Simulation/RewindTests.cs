@@ -1,3 +1,4 @@
+using MiniMilvus.Simulation.Scheduling;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
@@ -8,11 +9,11 @@ namespace MiniMilvus.Simulation;
 [Trait("Slices", "All")]
 public sealed class RewindTests(ITestOutputHelper output)
 {
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Old_metadata_is_rejected_or_serves_every_row() =>
         WorldProcess.Run(output, ["rewind", .. WorldProcess.Seeds(2, whenLong: 100)]);
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Stores_from_different_moments_are_rejected_or_keep_every_write() =>
         WorldProcess.Run(output, ["restores", .. WorldProcess.Seeds(2, whenLong: 100)]);
 }

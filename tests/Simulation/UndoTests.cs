@@ -1,3 +1,4 @@
+using MiniMilvus.Simulation.Scheduling;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
@@ -8,7 +9,7 @@ namespace MiniMilvus.Simulation;
 [Trait("Slices", "All")]
 public sealed class UndoTests(ITestOutputHelper output)
 {
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     public void Fork_at_every_moment_of_the_retention_period_matches_the_model() =>
         WorldProcess.Run(output, ["undo", .. WorldProcess.Seeds(2, whenLong: 100)]);
 }

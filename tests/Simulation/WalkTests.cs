@@ -1,4 +1,5 @@
 using MiniMilvus.Simulation.Exploration;
+using MiniMilvus.Simulation.Scheduling;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
@@ -11,24 +12,24 @@ namespace MiniMilvus.Simulation;
 [Trait("Speed", "Slow")]
 public sealed class WalkTests(ITestOutputHelper output)
 {
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     [Trait("Slices", "All")]
     public void Logs_on_objects_keep_every_invariant_under_faults() => Walk(Place.Objects);
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     [Trait("Slices", "All")]
     public void Logs_under_a_lock_keep_every_invariant_under_faults() => Walk(Place.LockedObjects);
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     [Trait("Slices", "All")]
     public void Logs_on_a_disk_keep_every_invariant_under_faults() => Walk(Place.Local);
 
-    [Fact]
+    [ConditionalFact<KnownThreadPool>]
     [Trait("Slices", "All")]
     public void Replicated_logs_keep_every_invariant_under_faults() =>
         WorldProcess.Run(output, ["quorum", .. WorldProcess.Seeds(20)]);
 
-    [Theory]
+    [ConditionalTheory<KnownThreadPool>]
     [InlineData(nameof(Place.Objects))]
     [InlineData(nameof(Place.LockedObjects))]
     [InlineData(nameof(Place.Local))]

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Reflection;
 
 namespace MiniMilvus.Simulation.Scheduling;
 
@@ -11,21 +10,18 @@ namespace MiniMilvus.Simulation.Scheduling;
 /// <remarks>The queue is private. Lending it a thread instead costs two context switches per item, which a busy machine delays.</remarks>
 internal static class ThreadPoolGate
 {
-    private const BindingFlags Private = BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance;
     private static readonly ConcurrentQueue<object> s_queue;
     private static readonly Action<object, Thread> s_dispatch;
 
     static ThreadPoolGate()
     {
-        var pool = typeof(ThreadPool).GetField("s_workQueue", Private)?.GetValue(null);
-        if (pool?.GetType().GetField("workItems", Private)?.GetValue(pool) is not ConcurrentQueue<object> queue
-            || pool.GetType().GetMethod("DispatchWorkItem", Private) is not { } dispatch
+        if (KnownThreadPool.Queue is not { } queue || KnownThreadPool.Dispatch is not { } dispatch
             || !ThreadPool.SetMinThreads(1, 1) || !ThreadPool.SetMaxThreads(1, 1))
         {
-            throw new NotSupportedException($"the simulation does not know the thread pool of .NET {Environment.Version}");
+            throw new NotSupportedException(KnownThreadPool.SkipReason ?? "the thread pool cannot be limited to one thread");
         }
 
-        (s_queue, s_dispatch) = (queue, dispatch.CreateDelegate<Action<object, Thread>>());
+        (s_queue, s_dispatch) = (queue, dispatch);
         var parking = new Parking();
         ThreadPool.UnsafeQueueUserWorkItem(parking, preferLocal: false);
         parking.Parked.Wait();
