@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Coordinator.Tests;
 
@@ -87,6 +88,29 @@ public sealed class GrantDdlTests
 
         await role.ExecuteAsync(new DropDatabase("other"), default);
         Assert.Equal(s_granted[4..].Prepend(s_granted[2]), await GrantsAsync(world));
+    }
+
+    [Fact]
+    public async Task Users_and_grants_may_fill_a_transaction_and_the_error_names_that_limit()
+    {
+        using var world = new World();
+        var role = await StartAsync(world);
+        var limit = MetaLimits.TransactionBytesMax - (2 * CatalogKeys.Access.Length);
+        var free = limit - CatalogCodec.Encode(Padded(2, 0)).Length;
+        await role.ExecuteAsync(new ChangeAccess(Padded(2, free)), default);
+
+        DdlCommand[] oneByteMore = [new ChangeAccess(Padded(3, free + 1)), new RenameCollection("default", "books", "books2")];
+        foreach (var command in oneByteMore)
+        {
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(() => role.ExecuteAsync(command, default).AsTask());
+            Assert.Equal(ErrorKind.Invalid, error.Kind);
+            Assert.StartsWith($"users, roles and grants are limited to {limit} bytes", error.Message, StringComparison.Ordinal);
+        }
+
+        await role.ExecuteAsync(new ChangeAccess(Padded(3, 0)), default);
+
+        static AccessRecord Padded(long version, int bytes) =>
+            s_access with { Version = version, Roles = s_access.Roles.Add("reader", new string('x', bytes)) };
     }
 
     private static async Task<CoordinatorRole> StartAsync(World world)

@@ -14,6 +14,9 @@ internal sealed class AccessDdl(DdlContext context)
 {
     private const string UserObject = "User";
 
+    /// <summary>The record must fit into one transaction, which names its key in a comparison and in a put.</summary>
+    private static readonly int s_recordBytesMax = MetaLimits.TransactionBytesMax - (2 * CatalogKeys.Access.Length);
+
     public async ValueTask<long> ChangeAsync(ChangeAccess command, CancellationToken ct)
     {
         var entry = await context.Meta.GetAsync(CatalogKeys.Access, ct);
@@ -25,7 +28,7 @@ internal sealed class AccessDdl(DdlContext context)
             await DropOrphanedSubscriptionsAsync(before, ct);
             var result = await context.Meta.TransactAsync(
                 [new MetaCompare.ModRevision(CatalogKeys.Access, entry?.ModRevision ?? 0)],
-                [new MetaOperation.Put(CatalogKeys.Access, CatalogCodec.Encode(command.Record))], ct);
+                [new MetaOperation.Put(CatalogKeys.Access, Encode(command.Record))], ct);
             if (result.Succeeded)
             {
                 return Math.Max(result.Revision, await DropOrphanedSubscriptionsAsync(command.Record, ct));
@@ -53,6 +56,15 @@ internal sealed class AccessDdl(DdlContext context)
         return await context.Meta.DeleteAsync(orphans.Select(e => e.Key), ct);
     }
 
+    private static ReadOnlyMemory<byte> Encode(AccessRecord record)
+    {
+        var encoded = CatalogCodec.Encode(record);
+        return encoded.Length <= s_recordBytesMax ? encoded : throw MiniMilvusException.Invalid(
+            $"users, roles and grants are limited to {s_recordBytesMax} bytes in total, and this change needs {encoded.Length} "
+            + $"({record.Users.Count} users, {record.Roles.Count} roles, {record.Grants.Length} grants); "
+            + "drop unused ones, or grant privilege groups instead of single privileges");
+    }
+
     private static bool IsOn(GrantRecord grant, string database, string name) =>
         grant.Object != UserObject && grant.Database == database && grant.ObjectName == name;
 
@@ -70,7 +82,7 @@ internal sealed class AccessDdl(DdlContext context)
             Grants = [.. access.Grants.Select(rewrite).OfType<GrantRecord>().DistinctBy(g => g with { Grantor = "" })],
         };
         return new CatalogChange(
-            [new MetaCompare.ModRevision(entry.Key, entry.ModRevision)], [new MetaOperation.Put(entry.Key, CatalogCodec.Encode(changed))]);
+            [new MetaCompare.ModRevision(entry.Key, entry.ModRevision)], [new MetaOperation.Put(entry.Key, Encode(changed))]);
     }
 }
 
