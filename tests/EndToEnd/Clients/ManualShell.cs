@@ -1,0 +1,75 @@
+using System.Text.RegularExpressions;
+
+namespace MiniMilvus.EndToEnd;
+
+/// <summary>
+/// Runs the <c>sh</c> blocks of the manual in an empty folder, with free ports instead of the default ones. The output of a block must
+/// equal its lines that start with "# ", in which "…" matches any text within a line.
+/// </summary>
+internal sealed class ManualShell : IAsyncDisposable
+{
+    private readonly DataFolder _folder = new();
+    private string _functions = $"minimilvus() {{ {ServerProcess.Runner} \"$EXECUTABLE\" \"$@\"; }}\n";
+    private ServerProcess? _server;
+
+    public string Folder => _folder.Path;
+
+    public static List<string> Blocks(string page)
+    {
+        var fences = new Markdown(File.ReadAllText(Path.Combine(Tools.Root, page))).Fences.FindAll(fence => fence.Info == "sh");
+        Assert.NotEmpty(fences);
+        return fences.ConvertAll(fence => string.Join('\n', fence.Lines));
+    }
+
+    public async Task RunAsync(params IEnumerable<string> blocks)
+    {
+        foreach (var block in blocks)
+        {
+            if (Regex.Match(block, @"^minimilvus (run [^&\n]*)(&\nSERVER=\$!)?$") is { Success: true } run)
+            {
+                await StartServerAsync(run.Groups[1].Value);
+            }
+            else if (Regex.IsMatch(block, @"^\w+\(\) \{"))
+            {
+                _functions += $"{block}\n";
+            }
+            else
+            {
+                await CheckOutputAsync(block);
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_server?.DisposeAsync() ?? default);
+        _folder.Dispose();
+    }
+
+    private async Task StartServerAsync(string arguments)
+    {
+        if (_server is { } killed)
+        {
+            await killed.EndedAsync();
+            _server = null;
+            await killed.DisposeAsync();
+        }
+
+        var script = $"cd \"$0\" && exec \"$@\" {arguments} --grpc-port 0 --http-port 0";
+        _server = await ServerProcess.StartAsync(["sh", "-c", script, Folder, ServerProcess.Runner, ServerProcess.Executable]);
+    }
+
+    private async Task CheckOutputAsync(string block)
+    {
+        var address = _server?.GrpcAddress ?? "";
+        var script = (_functions + block).Replace("127.0.0.1:19530", address);
+        var (code, output) = await Tools.RunAsync(
+            TimeSpan.FromMinutes(3), "sh", ["-ec", script], Folder,
+            ("EXECUTABLE", ServerProcess.Executable), ("SERVER", $"{_server?.Id}"), ("MILVUS_ADDRESS", address), ("NODE_NO_WARNINGS", "1"));
+        var expected = block.Split('\n').Where(line => line.StartsWith("# ", StringComparison.Ordinal))
+            .Select(line => Regex.Escape(line[2..]).Replace("…", ".*"));
+        Assert.True(
+            code == 0 && Regex.IsMatch(output, $"^{string.Join('\n', expected)}$"),
+            $"Exit code {code}, with the output:\n{output}\n-- block --\n{block}\n-- server --\n{_server?.Log()}");
+    }
+}
