@@ -98,6 +98,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     internal long SealedBytes => _parts.Sealed.Used + _parts.Cold.UsedBytes;
 
+    internal long SignCodeBytes => _parts.Sealed.Codes.Used;
+
     /// <summary>Loads and releases shards as the catalog changes, until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
@@ -231,7 +233,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// <summary>Starts sampling searches. The caller disposes the sampler before the pool.</summary>
     internal RecallSampler MeasureRecall(IComputePool pool, Random random)
     {
-        _recall = new RecallSampler(pool, FindServed, _time, random, _logger);
+        _recall = new RecallSampler(pool, FindServed, _options.SealedBytesMax, _time, random, _logger);
         _metrics.ObserveRecall(_recall.Report);
         return _recall;
 

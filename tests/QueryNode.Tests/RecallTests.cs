@@ -80,7 +80,7 @@ public sealed class RecallTests
             time.Advance(step); // Makes the scan take time.
             busy += step;
             return world.Record;
-        }, time, new Random(1), world.Journal);
+        }, long.MaxValue, time, new Random(1), world.Journal);
         var began = time.GetTimestamp();
         for (var round = 0; round < 10_000; round++)
         {
@@ -106,7 +106,7 @@ public sealed class RecallTests
         await using var world = await World.StartAsync(run: false);
         var (time, request, result) = (new ManualTime(), Request(), ResultOf([0]));
         using var view = TiedRows();
-        using var sampler = new RecallSampler(_pool, _ => world.Record, time, new LastQuery(), world.Journal);
+        using var sampler = new RecallSampler(_pool, _ => world.Record, long.MaxValue, time, new LastQuery(), world.Journal);
         Allocated();
         Assert.True(_pool.Run());
         time.Advance(TimeSpan.FromMilliseconds(75)); // Only the field still pauses, which is the longer path.
@@ -150,6 +150,21 @@ public sealed class RecallTests
         await world.SearchAsync(11, World.VectorOf(1), node: lazy.Node);
 
         Assert.False(_pool.Run());
+    }
+
+    [Theory]
+    [InlineData(7, true)]
+    [InlineData(6, false)]
+    public async Task Field_is_sampled_only_if_it_fits_in_memory(int rowsMax, bool isSampled)
+    {
+        await using var world = await World.StartAsync(run: false);
+        using var view = TiedRows();
+        using var sampler = new RecallSampler(
+            _pool, _ => world.Record, rowsMax * World.Dim * sizeof(float), new ManualTime(), new LastQuery(), world.Journal);
+
+        sampler.Offer(Request(), world.Record, view, ResultOf([0]));
+
+        Assert.Equal(isSampled, _pool.Run());
     }
 
     private static async Task<World> IndexedAsync()

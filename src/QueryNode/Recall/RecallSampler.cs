@@ -19,8 +19,9 @@ namespace MiniMilvus.QueryNode.Recall;
 /// </summary>
 /// <param name="pool">Runs a whole scan as one job, so searches must not depend on it.</param>
 /// <param name="findServed">Returns a collection's current record, or null if this node no longer serves it.</param>
-internal sealed class RecallSampler(
-    IComputePool pool, Func<CollectionId, CollectionRecord?> findServed, TimeProvider time, Random random, ILogger logger) : IDisposable
+/// <param name="scanBytesMax">Larger fields are not sampled, because a scan would displace the indexes from the page cache.</param>
+internal sealed class RecallSampler(IComputePool pool, Func<CollectionId, CollectionRecord?> findServed, long scanBytesMax,
+    TimeProvider time, Random random, ILogger logger) : IDisposable
 {
     private const int PauseFactor = 100;
     private const int SamplesMax = 100;
@@ -54,7 +55,7 @@ internal sealed class RecallSampler(
         if (now < Volatile.Read(ref _dueTicks) || request.Options.IsPage || !request.ByteQueries.IsEmpty
             || ApproximateIndexOf(collection, request.VectorField) is not { } index
             || (_byIndex.TryGetValue((collection.Id, index.Id), out var history) && now < history.Due.Ticks)
-            || ResidentViewOf(segments) is not { } view || !_gate.TryEnter())
+            || ResidentViewOf(segments) is not { } view || BytesOf(view, request) > scanBytesMax || !_gate.TryEnter())
         {
             return;
         }
@@ -95,6 +96,17 @@ internal sealed class RecallSampler(
     /// <summary>Null if an exact scan would have to download cold segments.</summary>
     private static ReadView? ResidentViewOf(ISegmentSource segments) =>
         segments is ColdRead { Parts.IsEmpty: true } cold ? cold.Resident : segments as ReadView;
+
+    private static long BytesOf(ReadView view, SearchRequest request)
+    {
+        var rows = 0L;
+        foreach (var segment in view.Segments)
+        {
+            rows += segment.Rows;
+        }
+
+        return rows * (request.Queries.Length / request.QueryCount) * sizeof(float);
+    }
 
     private static IndexRecord? ApproximateIndexOf(CollectionRecord? collection, FieldId field)
     {
