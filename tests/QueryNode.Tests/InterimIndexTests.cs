@@ -46,6 +46,23 @@ public sealed class InterimIndexTests
     }
 
     [Fact]
+    public async Task Segment_that_is_flushed_without_a_graph_is_quantized_before_its_first_search()
+    {
+        await using var world = await World.ReadyAsync(options: new() { GraphStepRows = 10_000 });
+        world.Insert(10, [.. Enumerable.Range(0, 5_000).Select(i => (long)i)]);
+        world.Tick(11);
+        await world.KeysAsync(11, "id == 0");
+
+        await world.FlushAsync(1);
+        await world.Journal.WaitAsync(6003);
+
+        var before = world.Node.SignCodeBytes;
+        Assert.True(before > 0);
+        Assert.Equal([3], World.Keys((await world.SearchAsync(11, World.VectorOf(3), 1)).Keys));
+        Assert.Equal(before, world.Node.SignCodeBytes);
+    }
+
+    [Fact]
     public async Task Interim_index_reads_the_flushed_rows_and_keeps_them_mapped_for_a_read_of_the_growing_form()
     {
         var growing = GrowingSegment.Create(

@@ -1,9 +1,12 @@
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Index.Scan;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.QueryNode.Sealed;
+using MiniMilvus.QueryNode.Segments;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Loading;
@@ -14,6 +17,8 @@ namespace MiniMilvus.QueryNode.Loading;
 /// </summary>
 internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, ShardParts parts, ILogger logger)
 {
+    private const int BacklogRowsMin = 4 * SignBlock.Rows;
+
     /// <summary>Publishes the segments. The shard takes its own references, so the caller must still release them.</summary>
     /// <returns>False if an index could not be loaded. The caller retries it after <paramref name="delay"/>.</returns>
     public async Task<bool> PublishAsync(List<SealedSegment> segments, CollectionRecord collection, TimeSpan delay, CancellationToken ct)
@@ -87,10 +92,38 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
             segment.Interim = stored.Record.IsSmall
                 ? null // No index file would ever replace it.
                 : InterimIndex.TryCreate(segment, growing, collection, parts.Sealed, parts.Metrics);
+            await QuantizeBacklogAsync(segment, growing, ct);
             if (segment.HasAllFields && stored.Files.Deletes.Select(f => f.From).Append(stored.Files.Checkpoint).Min() >= shard.ReadsFrom)
             {
                 shard.PublishWithDeletesOf(growing, segment);
             }
+        }
+    }
+
+    /// <summary>A bulk load starves indexing, so the first search would otherwise quantize the rows of all these segments.</summary>
+    private async Task QuantizeBacklogAsync(SealedSegment segment, GrowingSegment growing, CancellationToken ct)
+    {
+        var backlog = growing.Vectors.Where(v => v.HasGraph && v.UnindexedRows >= BacklogRowsMin).ToList();
+        if (backlog.Count == 0 || growing.TryPin() is not { } pin)
+        {
+            return;
+        }
+
+        try
+        {
+            var searched = new List<VectorPart>();
+            backlog.ForEach(vectors => segment.AddVectors(vectors.Field, vectors.Space.Metric, segment.Rows, searched));
+            foreach (var part in searched)
+            {
+                for (var row = part.Index?.Count ?? 0; row < part.Rows; row += SignBlock.Rows)
+                {
+                    await parts.Pool.RunAsync(() => part.Source.Signs.BlockOf(row), ct);
+                }
+            }
+        }
+        finally
+        {
+            pin.Release();
         }
     }
 }
