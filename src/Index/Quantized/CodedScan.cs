@@ -23,9 +23,9 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
     /// <param name="allowed">The rows that pass the filter; null if there is no filter.</param>
     /// <param name="limit">The exclusive row limit.</param>
     /// <param name="width">The number of rows to keep, a multiple of 8.</param>
-    /// <param name="usesSigns">Skips rows whose sign bits put them well outside the beam.</param>
+    /// <param name="k">If positive, rows are skipped whose sign bits put them outside the beam and well beyond the k-th row.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Run(BitSet? allowed, int limit, int width, bool usesSigns)
+    public void Run(BitSet? allowed, int limit, int width, int k)
     {
         int* rows = stackalloc int[BlockRows + 64];
         int end = allowed is null ? limit : Math.Min(limit, allowed.Length), found = 0;
@@ -34,16 +34,16 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
             for (ulong bits = allowed?.WordWithin(word, 0, end) ?? BitSet.RangeMask(word, 0, end); bits != 0; bits &= bits - 1)
                 rows[found++] = (word << 6) + BitOperations.TrailingZeroCount(bits);
             if (found < BlockRows) continue;
-            ComputeDistances(rows, usesSigns ? Preselect(rows, found, width) : found, width);
+            ComputeDistances(rows, k > 0 ? Preselect(rows, found, width, k) : found, width);
             found = 0;
         }
 
-        ComputeDistances(rows, usesSigns ? Preselect(rows, found, width) : found, width);
+        ComputeDistances(rows, k > 0 ? Preselect(rows, found, width, k) : found, width);
     }
 
     /// <summary>Moves the promising rows to the front, and returns their count.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private int Preselect(int* rows, int count, int width)
+    private int Preselect(int* rows, int count, int width, int k)
     {
         const int GroupRows = 16;
         int* group = stackalloc int[GroupRows + BatchRows];
@@ -54,7 +54,7 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
             for (; ahead < Math.Min(count, first + (3 * GroupRows)); ahead++) _records.PrefetchSigns(rows[ahead]);
             int size = Math.Min(GroupRows, count - first);
             for (int i = 0; i < size; i++) group[i] = rows[first + i];
-            kept += _query.Preselect<TKernels>(group, size, _records, last, last, rows + kept);
+            kept += _query.Preselect<TKernels>(group, size, _records, last, scratch.Beam[k - 1], rows + kept);
         }
 
         return kept;

@@ -188,7 +188,7 @@ internal sealed unsafe class QuantizedSnapshot
             heap = new TopKHeap(heap.K);
             memory.Prepare(_records, width, frontier: 0);
             QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
-            new CodedScan<TKernels>(_records, quantized, memory).Run(search.Allowed, limit, width, usesSigns);
+            new CodedScan<TKernels>(_records, quantized, memory).Run(search.Allowed, limit, width, usesSigns ? heap.K : 0);
             stats.DistanceComputations += allowed;
             ReadOnlySpan<ulong> beam = new(memory.Beam, width);
             // The scan already includes duplicates, so their chains are not followed.
