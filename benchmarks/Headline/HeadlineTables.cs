@@ -81,6 +81,8 @@ internal static partial class HeadlineTables
         new("passages", Passages, "rest, a tenth: recall", "filtered to a tenth, recall@10"),
         new("passages", Passages, "^rebooted: time", "first result after a crash, no file cached", "cached", "^restarted: time"),
         new("passages", Passages, "^rebooted: read", "read by then"),
+        .. Uncached("dense"),
+        .. Uncached("hybrid"),
         new("pgvector", Pgvector, "^MiniMilvus: CPU", "CPU to load and index", "pgvector", "^pgvector.*: CPU to load"),
         .. IndexedFilter("no filter"),
         .. IndexedFilter("a tenth"),
@@ -114,6 +116,12 @@ internal static partial class HeadlineTables
 
     private static Row Request(string name, string label) =>
         new("passages", Passages, $"rest, {name}: CPU", label, "after replacements", $"after changes, {name}: CPU");
+
+    private static Row[] Uncached(string name) =>
+    [
+        new("passages", Passages, $"uncached, {name}: p50", $"{name} search, no column cached"),
+        new("passages", Passages, $"uncached, {name}: read", "read by that search"),
+    ];
 
     private static Row[] IndexedFilter(string name) =>
     [
