@@ -1,4 +1,8 @@
+using System.Buffers;
 using System.Net;
+using System.Text.Json;
+using MiniMilvus.LiveView;
+using MiniMilvus.LiveView.Events;
 
 namespace MiniMilvus.Host.Tests;
 
@@ -27,8 +31,8 @@ public sealed class WebUiTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Page_and_its_files_are_served_under_a_strict_policy()
     {
-        Assert.Equal(new Uri("/webui/", UriKind.Relative), (await _http.GetAsync("/webui")).Headers.Location);
-        Assert.Equal(new Uri("/webui/", UriKind.Relative), (await _http.GetAsync("/")).Headers.Location);
+        Assert.Equal(new Uri("webui/", UriKind.Relative), (await _http.GetAsync("/webui")).Headers.Location);
+        Assert.Equal(new Uri("webui/", UriKind.Relative), (await _http.GetAsync("/")).Headers.Location);
         using var page = await _http.GetAsync("/webui/");
         var html = await page.Content.ReadAsStringAsync();
         Assert.Equal("text/html; charset=utf-8", page.Content.Headers.ContentType!.ToString());
@@ -87,6 +91,24 @@ public sealed class WebUiTests : IAsyncLifetime, IDisposable
         Assert.Equal("event: snapshot", await reader.ReadLineAsync());
         await _server.DisposeAsync();
         Assert.DoesNotContain("event: snapshot", await reader.ReadToEndAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Counts_include_the_segments_that_are_not_listed()
+    {
+        var segment = new SegmentView(default, "shard", "growing", 0, 0, default, default, [], default);
+        var buffer = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(buffer))
+        {
+            json.WriteStartObject();
+            var state = new LogState("log", default, true, default, [], [.. Enumerable.Repeat(segment, 200)], null);
+            new EventFormat(new(TimeProvider.System), showsNames: true).State(json, state, s => s.State, _ => null);
+            json.WriteEndObject();
+        }
+
+        var sent = JsonElement.Parse(buffer.WrittenSpan);
+        Assert.Equal(200, sent.GetProperty("segment_counts").GetProperty("growing").GetInt32());
+        Assert.Equal(Bounds.SegmentsOfLog, sent.GetProperty("segments").GetArrayLength());
     }
 
     private async Task<HttpStatusCode> AskAsync(string path, string? host = null, string? origin = null)

@@ -49,9 +49,7 @@ internal sealed class RolePipelineSource(
             logs.Add(new LogState(
                 channel.Name, assignment.Term, isOwned, marks,
                 [.. shards.Select(s => new ShardName(s.Shard.Name, s.Collection.Name))],
-                [
-                    .. records.OrderByDescending(s => s.Id).Take(Bounds.SegmentsOfLog).Reverse()
-                        .Select(s => ViewOf(s, loaded.GetValueOrDefault(s.Id)))],
+                [.. records.OrderBy(s => s.Id).Select(s => ViewOf(s, loaded.GetValueOrDefault(s.Id)))],
                 isOwned ? await HolderAsync(channel, marks, snapshot, shards.Select(s => s.Shard), records, ct) : null));
         }
 

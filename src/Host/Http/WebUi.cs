@@ -29,7 +29,7 @@ internal sealed class WebUi(Func<HttpRequest, string?> reject, bool showsNames)
         var home = hub is null ? ClusterPage : "index.html";
         string[] reading = [HttpMethods.Get, HttpMethods.Head];
         endpoints.MapMethods("/webui/{file?}", reading, context => GuardAsync(context, c => SendFileAsync(c, home)));
-        endpoints.MapGet("/", context => Results.Redirect("/webui/").ExecuteAsync(context));
+        endpoints.MapGet("/", context => Results.Redirect(Prefix).ExecuteAsync(context));
         endpoints.MapGet("/webui/cluster.json", context => GuardAsync(context, c => SendClusterAsync(c, cluster)));
         if (hub is not null)
         {
@@ -92,7 +92,7 @@ internal sealed class WebUi(Func<HttpRequest, string?> reject, bool showsNames)
         var name = context.Request.RouteValues["file"] as string;
         if (name is null && !context.Request.Path.Value!.EndsWith('/'))
         {
-            context.Response.Redirect("/webui/");
+            context.Response.Redirect(Prefix); // Relative, so that it keeps the path prefix of a reverse proxy.
             return;
         }
 

@@ -102,8 +102,15 @@ internal sealed class EventFormat(WallClock clock, bool showsNames)
         }
 
         json.WriteEndArray();
+        json.WriteStartObject("segment_counts");
+        foreach (var (name, count) in state.Segments.CountBy(stateOf))
+        {
+            json.WriteNumber(name, count);
+        }
+
+        json.WriteEndObject();
         json.WriteStartArray("segments");
-        foreach (var segment in state.Segments)
+        foreach (var segment in state.Segments.TakeLast(Bounds.SegmentsOfLog))
         {
             json.WriteStartObject();
             Segment(json, "segment", segment.Id);

@@ -42,7 +42,7 @@ function draw() {
 }
 
 function drawRest(logs) {
-  const segments = JSON.stringify(logs.map(log => log.segments));
+  const segments = JSON.stringify(logs.map(log => [log.segments, log.segmentCounts]));
   if (segments !== drawn) drawSegments(at('segments'), logs);
   drawn = segments;
   at('no-searches').hidden = pipeline.searches.length > 0;

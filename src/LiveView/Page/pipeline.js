@@ -115,11 +115,11 @@ class Pipeline {
     log.readers = parseAll(readers);
   }
 
-  #describe({ log: name, term, written_here: isWrittenHere, shards, segments, held_by: heldBy }) {
+  #describe({ log: name, term, written_here: isWrittenHere, shards, segments, segment_counts: segmentCounts = {}, held_by: heldBy }) {
     if (!shards) return;
     const log = this.#log(name);
     log.version++;
-    Object.assign(log, { term, isWrittenHere, shards, segments, heldBy });
+    Object.assign(log, { term, isWrittenHere, shards, segments, segmentCounts, heldBy });
   }
 
   #searched(search) {
@@ -145,6 +145,6 @@ const parseAll = marks => Object.fromEntries(Object.entries(marks).map(([name, p
 
 const newLog = name => ({
   version: 0, name, term: 0, isWrittenHere: true, heldBy: undefined,
-  shards: [], segments: [], searches: [], entries: [], byPosition: new Map(),
+  shards: [], segments: [], segmentCounts: {}, searches: [], entries: [], byPosition: new Map(),
   marks: { durable: beginning, confirmed: beginning, in_files: beginning, truncated: beginning }, readers: {},
 });

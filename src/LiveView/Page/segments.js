@@ -17,13 +17,14 @@ export function drawSegments(host, logs) {
     ...segment, collection: log.shards.find(shard => shard.shard === segment.shard)?.collection ?? segment.shard,
   })));
   host.replaceChildren(...columns.map(([state, name, meaning]) => {
-    const here = segments.filter(segment => segment.state === state);
+    const here = segments.filter(segment => segment.state === state).slice(-chipsShown);
+    const total = logs.reduce((sum, log) => sum + (log.segmentCounts[state] ?? 0), 0);
     return element('section', { className: `column ${state}` },
-      element('h3', {}, `${name} `, element('b', {}, count(here.length))),
+      element('h3', {}, `${name} `, element('b', {}, count(total))),
       element('small', {}, meaning),
-      element('ul', {}, ...here.slice(-chipsShown).reverse().map(segment =>
+      element('ul', {}, ...here.reverse().map(segment =>
         element('li', { title: titleOf(segment) }, segment.collection, element('small', {}, plural(segment.rows, 'row'))))),
-      here.length > chipsShown ? element('small', {}, `and ${count(here.length - chipsShown)} older ones`) : null);
+      total > here.length ? element('small', {}, `${count(total - here.length)} not shown`) : null);
   }));
 }
 

@@ -159,7 +159,8 @@ class Tape {
     if (this.name !== log.name) this.#forget();
     this.name = log.name;
     const carried = [...new Set(log.shards.map(shard => shard.collection ?? shard.shard))];
-    this.title.replaceChildren(carried.length > 0 ? carried.join(', ') : 'No collection', ' ', element('small', {}, log.name));
+    const names = carried.length > 4 ? `${carried.slice(0, 3).join(', ')} and ${carried.length - 3} more` : carried.join(', ');
+    this.title.replaceChildren(names || 'No collection', ' ', element('small', {}, log.name));
     const places = this.#drawCells(log);
     this.layer.querySelectorAll('.mark').forEach(old => old.remove());
     this.layer.append(...drawMarks(log.marks, places), ...this.lanes.filter(lane => !lane.isConnected));
