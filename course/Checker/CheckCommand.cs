@@ -74,7 +74,8 @@ internal static class CheckCommand
         }
 
         var rule = char.IsUpper(failure.Rule[0]) ? failure.Rule : $"\"{failure.Rule}\"";
-        output.WriteLine($"Chapter {result.Chapter.Number}, seed {result.Seed}: rule {rule} broken ({Rules.Texts[failure.Rule]})\n");
+        output.WriteLine(
+            $"Chapter {result.Chapter.Number}, seed {result.Seed}: rule {rule} broken. Expected: {Rules.Texts[failure.Rule]}.\n");
         if (result.Replay?.Steps is { Count: > 0 } steps)
         {
             output.WriteLine($"  step  {"who",-11} what");

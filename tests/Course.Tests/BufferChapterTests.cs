@@ -32,6 +32,10 @@ public sealed class BufferChapterTests
     public void Mistake_breaks_its_rule(string rule, params string[] replacements) =>
         Assert.Equal(rule, Runs.FirstFailure(13, replacements)?.Rule);
 
+    [Fact]
+    public void Object_names_need_a_separator() => Assert.NotNull(
+        Runs.FirstFailure(13, ["{segment}/{_blocks++}", "{segment}{_blocks++}", "{segment}/{number}", "{segment}{number}"]));
+
     /// <summary>On this seed, the load ends before the last block is full.</summary>
     [Fact]
     public void Blocks_may_be_cut_by_a_periodic_timer()

@@ -12,7 +12,8 @@ internal sealed class BufferWatch(BufferWorld world, SimulatedServer writer, Loa
     private int _answered, _highestAcknowledged = -1;
     private bool _isTakenOver;
 
-    public string Name { get; } = $"log-{writer.Epoch}";
+    /// <summary>Each name extends the last by a digit, so object names that append a number without a separator collide.</summary>
+    public string Name { get; } = $"log-{new string('1', (int)writer.Epoch)}";
 
     public SimulatedServer Writer => writer;
 
