@@ -69,7 +69,7 @@ done
 
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
 export $(sed -nE 's/^ *<(DOTNET_[A-Za-z0-9_]+)>([^<]*)<.*/\1=\2/p' tests/test.runsettings)
-for tool in minio actionlint llama kubernetes; do PATH+=:${XDG_CACHE_HOME:-$HOME/.cache}/minimilvus/$tool/bin; done
+for tool in minio actionlint llama kubernetes peers; do PATH+=:${XDG_CACHE_HOME:-$HOME/.cache}/minimilvus/$tool/bin; done
 # The server builds indexes at nice 15 (BackgroundThread.Files), and tests at a higher priority would starve those builds.
 # The tests therefore run at 15 as well: 10 from here, and 5 more from run_job.
 renice 10 $$ > /dev/null 2>&1

@@ -128,7 +128,8 @@ try
             return 2;
     }
 }
-catch (Exception e) when (e is ArgumentException or FormatException or FileNotFoundException)
+catch (Exception e) when (e is ArgumentException or FormatException or FileNotFoundException
+    or MiniMilvus.Core.Errors.MiniMilvusException { Kind: MiniMilvus.Core.Errors.ErrorKind.Invalid })
 {
     Console.Error.WriteLine(e.Message);
     return 2;

@@ -67,7 +67,7 @@ internal static class BucketBenchmark
         async Task<BucketWorkload> WorkloadAsync(int rows) => new(files switch
         {
             [] => await Dataset.OpenAsync(report, [], rows),
-            [var vectors, var queries] => Dataset.Read(vectors, queries, rows),
+            [var vectors, var queries] => await Dataset.ReadAsync(vectors, queries, rows),
             _ => throw new ArgumentException("bucket: expected both --vectors and --queries, or neither"),
         }, option("--ef"));
 

@@ -13,7 +13,7 @@ internal static class SentenceData
     private const int Rows = 40_000;
     private const int Step = 1_000;
     private const int WordsMin = 6;
-    private const string Folder = "/usr/share/wordnet";
+    private const string Folder = Experiments.WordNet.Folder;
 
     /// <param name="report">Is told how far the embedding is.</param>
     /// <param name="kind">"real", or nothing for made data.</param>
@@ -71,11 +71,7 @@ internal static class SentenceData
             throw new FileNotFoundException($"expected {Folder} of Debian's package wordnet-base, found none");
         }
 
-        string[] all = [
-            .. new[] { "noun", "verb", "adj", "adv" }.SelectMany(part => File.ReadLines(Path.Combine(Folder, "data." + part)))
-                .Where(line => line.Contains(" | ", StringComparison.Ordinal))
-                    .Select(line => line[(line.IndexOf(" | ", StringComparison.Ordinal) + 3)..].Split(';')[0].Trim())
-                        .Where(text => text.Count(c => c == ' ') >= WordsMin - 1).Distinct()];
+        string[] all = [.. Experiments.WordNet.Definitions().Where(text => text.Count(c => c == ' ') >= WordsMin - 1)];
         var count = Rows + IndexData.Queries;
         string[] chosen = [.. Enumerable.Range(0, count).Select(i => all[(long)i * all.Length / count])];
         var every = count / IndexData.Queries;

@@ -11,7 +11,7 @@ namespace MiniMilvus.Benchmarks.Passages;
 /// <summary>Loads, searches, changes and restarts a knowledge base of synthetic passages. See benchmarks/Passages/README.md.</summary>
 internal sealed class PassageBenchmark : IAsyncDisposable
 {
-    private const int RowsMin = 4_000, Samples = 9, IdleProbes = 3;
+    private const int RowsMin = 4_000, BatchRows = 1_000, Samples = 9, IdleProbes = 3;
     private const double RecallMin = 0.98;
 
     private static readonly string[] s_phases = ["load", "rest", "replace", "pause", "restart", "uncached"];
@@ -66,10 +66,11 @@ internal sealed class PassageBenchmark : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfLessThan(rows, RowsMin);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(rows, Array.MaxLength / Dimensions);
         ArgumentOutOfRangeException.ThrowIfLessThan(rounds, 1, "--rounds");
-        var (postgres, data) = (await PgvectorServer.FindAsync(), new PassageData());
+        await Experiments.PgvectorTarget.FindAsync();
+        var data = new PassageData();
         var vectors = new Dataset("synthetic passages", Dimensions, data.NextVectors(rows), data.NextVectors(Dataset.Queries));
         await VectorServersBenchmark.CompareDocumentsAsync(
-            report, new Documents(vectors, data.NextTexts(rows, TextWords)), postgres, chroma: null, rounds, startsUnindexed: false);
+            report, new Documents(vectors, data.NextTexts(rows, TextWords)), ["pgvector"], rounds, startsUnindexed: false);
     }
 
     public ValueTask DisposeAsync()
@@ -89,7 +90,7 @@ internal sealed class PassageBenchmark : IAsyncDisposable
     {
         await _workload.CreateAsync();
         var clock = Stopwatch.StartNew();
-        foreach (var batch in Enumerable.Range(0, _rows).Chunk(IVectorServer.BatchRows))
+        foreach (var batch in Enumerable.Range(0, _rows).Chunk(BatchRows))
         {
             await _workload.InsertAsync(batch);
         }

@@ -1,7 +1,7 @@
 using System.Numerics.Tensors;
-using System.Runtime.InteropServices;
 using MiniMilvus.Benchmarks.IndexAlone;
-using MiniMilvus.Benchmarks.Measuring;
+using MiniMilvus.Experiments;
+using Report = MiniMilvus.Benchmarks.Measuring.Report;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 
@@ -34,6 +34,8 @@ internal sealed class Dataset
 
     public float[] Values { get; }
 
+    public Table Table => field ??= new(Dimension, Client.SimilarityMetricType.Ip, IndexSpec.Default with { Ef = 10 });
+
     public int Rows => Values.Length / Dimension;
 
     /// <param name="kind">"real", or empty for synthetic vectors.</param>
@@ -57,41 +59,28 @@ internal sealed class Dataset
             [.. Enumerable.Range(0, Queries).SelectMany(i => queries[i * queries.Length / Queries])]);
     }
 
-    /// <summary>Reads evenly spaced rows and queries from two .fbin files.</summary>
-    public static Dataset Read(string vectorFile, string queryFile, int rows)
+    /// <summary>Reads evenly spaced rows and queries from two files.</summary>
+    public static async Task<Dataset> ReadAsync(string vectorFile, string queryFile, int rows)
     {
-        var (values, queries) = (ReadFbin(vectorFile, rows), ReadFbin(queryFile, Queries));
+        var (values, queries) = (await SampleAsync(vectorFile, rows), await SampleAsync(queryFile, Queries));
         return values.Length / rows == queries.Length / Queries
             ? new Dataset($"vectors of {Path.GetFileName(vectorFile)}", values.Length / rows, values, queries)
             : throw new InvalidDataException($"{queryFile}: expected {values.Length / rows} dimensions, found {queries.Length / Queries}");
+
+        static async Task<float[]> SampleAsync(string path, int count) =>
+            await VectorFile.ReadAsync(path, new(count, long.MaxValue), default) is var found && found.Length == count
+                ? [.. found.SelectMany(vector => vector)]
+                : throw new InvalidDataException($"{path}: expected at least {count} vectors, found {found.Length}");
     }
 
     public ReadOnlyMemory<float> Row(int row) => Values.AsMemory(row * Dimension, Dimension);
+
+    public float[] Copy(long row) => Row((int)row).ToArray();
 
     public ReadOnlyMemory<float> Query(int query) => _queries.AsMemory(query * Dimension, Dimension);
 
     /// <summary>The share of the k exact neighbors that are among the hits.</summary>
     public double Recall(int query, int k, int[] hits) => _neighbors[query].Take(k).Intersect(hits).Count() / (double)k;
-
-    private static float[] ReadFbin(string path, int count)
-    {
-        const int HeaderBytes = 8;
-        using var file = new BinaryReader(File.OpenRead(path));
-        var (rows, dimension) = ((long)file.ReadInt32(), file.ReadInt32());
-        if (rows < count || dimension < 1 || file.BaseStream.Length != HeaderBytes + (rows * dimension * sizeof(float)))
-        {
-            throw new InvalidDataException($"{path}: expected a complete .fbin file of at least {count} vectors");
-        }
-
-        var values = new float[count * dimension];
-        for (var i = 0; i < count; i++)
-        {
-            file.BaseStream.Position = HeaderBytes + (i * rows / count * dimension * sizeof(float));
-            file.BaseStream.ReadExactly(MemoryMarshal.AsBytes(values.AsSpan(i * dimension, dimension)));
-        }
-
-        return values;
-    }
 
     /// <summary>Each vector is a centroid plus an offset of equal size, so the clusters overlap.</summary>
     private static Dataset Synthetic(int rows, int dimension)

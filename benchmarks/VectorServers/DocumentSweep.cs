@@ -1,19 +1,18 @@
 using System.Diagnostics;
 using MiniMilvus.Benchmarks.Measuring;
-using ProcessTree = MiniMilvus.Experiments.ProcessTree;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 
 /// <summary>Measures the server CPU time of filtered searches that return text, at rest and while files are replaced.</summary>
 /// <param name="servers">MiniMilvus comes first.</param>
-internal sealed class DocumentSweep(Report report, Documents documents, IDocumentServer[] servers, int rounds)
+internal sealed class DocumentSweep(Report report, Documents documents, DocumentStore[] servers, int rounds)
 {
     private const double RecallMin = 0.98, CostRatioMax = 0.5;
     private const int RecallQueries = 100, SearchesPerReplacement = 50;
 
     private static readonly TimeSpan s_window = TimeSpan.FromSeconds(0.75);
 
-    private readonly Dictionary<IDocumentServer, int> _searches = servers.ToDictionary(server => server, _ => 0);
+    private readonly Dictionary<DocumentStore, int> _searches = servers.ToDictionary(server => server, _ => 0);
 
     /// <param name="startsUnindexed">Whether to measure the peers before their metadata is indexed, too.</param>
     public async Task RunAsync(bool startsUnindexed)
@@ -38,7 +37,7 @@ internal sealed class DocumentSweep(Report report, Documents documents, IDocumen
         }
     }
 
-    private async Task<List<Setting>> ChoosePlansAsync(IDocumentServer[] among)
+    private async Task<List<Setting>> ChoosePlansAsync(DocumentStore[] among)
     {
         var chosen = new List<Setting>();
         foreach (var (server, filter) in among.SelectMany(_ => documents.Filters, (server, filter) => (server, filter)))
@@ -55,7 +54,7 @@ internal sealed class DocumentSweep(Report report, Documents documents, IDocumen
                 best = await RecallAsync(setting) is var recall && recall > best.Recall ? (setting, recall) : best;
             }
 
-            report.Note($"{server.Name}, {filter.Name}: plan {best.Setting.Plan}, recall {best.Recall:0.000}");
+            report.Note($"{server.Server.Name}, {filter.Name}: plan {best.Setting.Plan}, recall {best.Recall:0.000}");
             chosen.Add(best.Setting);
         }
 
@@ -74,18 +73,18 @@ internal sealed class DocumentSweep(Report report, Documents documents, IDocumen
 
             foreach (var (peer, samples) in costs.Where(pair => pair.Key != servers[0]))
             {
-                report.Add(Measurement.RatioAtMost($"{group.Key}, {state}: {peer.Name}",
-                    Bench.Median(costs[servers[0]]), "ms CPU", CostRatioMax, Bench.Median(samples), peer.Name));
+                report.Add(Measurement.RatioAtMost($"{group.Key}, {state}: {peer.Server.Name}",
+                    Bench.Median(costs[servers[0]]), "ms CPU", CostRatioMax, Bench.Median(samples), peer.Server.Name));
             }
         }
     }
 
     private async Task<double> RecallAsync(Setting setting)
     {
-        var (search, sum) = (await setting.Server.PrepareAsync(documents, setting.Filter, setting.Plan), 0.0);
+        var sum = 0.0;
         for (var query = 0; query < RecallQueries; query++)
         {
-            sum += documents.Recall(setting.Filter, query, await search(query));
+            sum += documents.Recall(setting.Filter, query, await setting.Server.SearchAsync(setting.Filter, setting.Plan, query));
         }
 
         return sum / RecallQueries;
@@ -94,21 +93,20 @@ internal sealed class DocumentSweep(Report report, Documents documents, IDocumen
     /// <returns>Milliseconds of CPU time per search, including its share of the replacements.</returns>
     private async Task<double> MeasureAsync(Setting setting, bool replaces, TimeSpan duration)
     {
-        var (server, processes) = (setting.Server, new ProcessTree(setting.Server.ProcessId));
-        var search = await server.PrepareAsync(documents, setting.Filter, setting.Plan);
+        var (server, processes) = (setting.Server, setting.Server.Server.Usage!);
         var (began, first, cpu) = (Stopwatch.GetTimestamp(), _searches[server], processes.CpuSeconds);
         while (Stopwatch.GetElapsedTime(began) < duration)
         {
             var file = _searches[server] / SearchesPerReplacement % documents.Files;
-            await (replaces ? server.ReplaceAsync(documents, file) : Task.CompletedTask);
+            await (replaces ? server.ReplaceAsync(file) : Task.CompletedTask);
             for (var i = 0; i < (replaces ? SearchesPerReplacement : 1); i++)
             {
-                await search(_searches[server]++ % Dataset.Queries);
+                await server.SearchAsync(setting.Filter, setting.Plan, _searches[server]++ % Dataset.Queries);
             }
         }
 
         return 1000 * (processes.CpuSeconds - cpu) / (_searches[server] - first);
     }
 
-    private sealed record Setting(IDocumentServer Server, DocumentFilter Filter, string Plan);
+    private sealed record Setting(DocumentStore Server, DocumentFilter Filter, string Plan);
 }

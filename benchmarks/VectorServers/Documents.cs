@@ -3,25 +3,6 @@ using System.Text;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 
-/// <summary>A server that stores text and JSON metadata with its vectors.</summary>
-internal interface IDocumentServer : IVectorServer
-{
-    /// <summary>Alternative ways to run a search, each named by its ef or "scan". The cheapest one with enough recall counts.</summary>
-    IReadOnlyList<string> Plans { get; }
-
-    /// <summary>Returns when searches use a vector index of all rows.</summary>
-    Task LoadAsync(Documents documents);
-
-    /// <returns>False if the server has no metadata index to declare, because it indexes automatically.</returns>
-    Task<bool> IndexMetadataAsync() => Task.FromResult(false);
-
-    /// <summary>Deletes the chunks of a file by its metadata, and inserts them again.</summary>
-    Task ReplaceAsync(Documents documents, int file);
-
-    /// <summary>Returns a function that runs one query. It is valid until the next call.</summary>
-    Task<Func<int, Task<(int Id, string Text)[]>>> PrepareAsync(Documents documents, DocumentFilter filter, string plan);
-}
-
 /// <summary>A condition on one metadata key, whose constant differs between queries.</summary>
 /// <param name="Key">Null for no filter.</param>
 /// <param name="IsRange">Whether the condition is "at least". Otherwise it is an equality.</param>
@@ -80,10 +61,10 @@ internal sealed class Documents
 
     public static string SourceOf(int file) => $"handbook/part-{file}.md";
 
-    public static int[] RowsOf(int file) => [.. Enumerable.Range(file * FileChunks, FileChunks)];
+    public static long[] RowsOf(int file) => Experiments.Target.Keys(file * FileChunks, FileChunks);
 
     /// <summary>Throws if a hit has the wrong text or does not pass the filter.</summary>
-    public double Recall(DocumentFilter filter, int query, (int Id, string Text)[] hits)
+    public double Recall(DocumentFilter filter, int query, (long Id, string Text)[] hits)
     {
         var constant = filter.ConstantOf(query);
         if (!_neighbors.TryGetValue((filter, query), out var exact))
@@ -92,8 +73,8 @@ internal sealed class Documents
                 .OrderByDescending(row => TensorPrimitives.Dot(Vectors.Row(row).Span, Vectors.Query(query).Span)).Take(K)];
         }
 
-        return hits.Length <= K && hits.All(hit => Passes(hit.Id) && hit.Text == Texts[hit.Id])
-            ? exact.Length == 0 ? 1 : exact.Intersect(hits.Select(hit => hit.Id)).Count() / (double)exact.Length
+        return hits.Length <= K && hits.All(hit => Passes((int)hit.Id) && hit.Text == Texts[hit.Id])
+            ? exact.Length == 0 ? 1 : exact.Intersect(hits.Select(hit => (int)hit.Id)).Count() / (double)exact.Length
             : throw new InvalidDataException($"{filter.Name}, query {query}: a hit does not match its row or the filter");
 
         bool Passes(int row) => filter.Key is not { } key

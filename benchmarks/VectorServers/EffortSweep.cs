@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using MiniMilvus.Benchmarks.Measuring;
-using ProcessTree = MiniMilvus.Experiments.ProcessTree;
+using MiniMilvus.Experiments;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 
@@ -8,6 +8,7 @@ namespace MiniMilvus.Benchmarks.VectorServers;
 /// <param name="window">The duration of one measurement.</param>
 internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
 {
+    public const int Clients = 8;
     private const double RecallMax = 0.99;
     private const double RecallGainMin = 0.002;
 
@@ -16,7 +17,7 @@ internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
 
     private int _nextQuery;
 
-    public async Task<List<RecallCurve>> RunAsync(IReadOnlyList<IVectorServer> servers, IReadOnlyList<int> ks)
+    public async Task<List<RecallCurve>> RunAsync(IReadOnlyList<Target> servers, IReadOnlyList<int> ks)
     {
         var settings = new List<Setting>();
         foreach (var server in servers)
@@ -26,8 +27,8 @@ internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
                 settings.AddRange(await ChooseEffortsAsync(server, k));
 
                 // The recall measurements have warmed the caches, but MiniMilvus also compiles its code while it runs.
-                var warmUp = TimeSpan.FromSeconds(server is MiniMilvusServer ? 10 : 0.25);
-                await SearchForAsync(await server.PrepareAsync(data, k, k, ""), IVectorServer.Clients, warmUp);
+                var warmUp = TimeSpan.FromSeconds(server is Server ? 10 : 0.25);
+                await SearchForAsync(SearchOf(server, k, k, ""), Clients, warmUp);
             }
         }
 
@@ -55,18 +56,18 @@ internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
     }
 
     /// <summary>Doubles ef, starting at k, until the recall is high enough or has reached the limit of the server's precision.</summary>
-    private async Task<List<Setting>> ChooseEffortsAsync(IVectorServer server, int k)
+    private async Task<List<Setting>> ChooseEffortsAsync(Target server, int k)
     {
         var settings = new List<Setting>();
         for (var ef = k; ef <= EfMax; ef *= 2)
         {
-            var search = await server.PrepareAsync(data, k, ef, "");
+            var search = SearchOf(server, k, ef, "");
             var recalls = new double[Dataset.Queries];
-            await Task.WhenAll(Enumerable.Range(0, IVectorServer.Clients).Select(async client =>
+            await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
             {
-                for (var query = client; query < Dataset.Queries; query += IVectorServer.Clients)
+                for (var query = client; query < Dataset.Queries; query += Clients)
                 {
-                    var hits = await search(client, query);
+                    var hits = await search(query);
                     recalls[query] = hits.Length <= k
                         ? data.Recall(query, k, hits)
                         : throw new InvalidOperationException($"{server.Name}: expected at most {k} hits, found {hits.Length}");
@@ -84,31 +85,37 @@ internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
 
     private async Task<Sample> MeasureAsync(Setting setting, string mode)
     {
-        var search = await setting.Server.PrepareAsync(data, setting.K, setting.Ef, mode);
+        var search = SearchOf(setting.Server, setting.K, setting.Ef, mode);
         var began = Stopwatch.GetTimestamp();
-        var perSecond = await SearchForAsync(search, IVectorServer.Clients, window) / Stopwatch.GetElapsedTime(began).TotalSeconds;
+        var perSecond = await SearchForAsync(search, Clients, window) / Stopwatch.GetElapsedTime(began).TotalSeconds;
 
-        var processes = new ProcessTree(setting.Server.ProcessId);
+        var processes = setting.Server.Usage!;
         var cpu = processes.CpuSeconds;
         var searches = await SearchForAsync(search, clients: 1, window);
         return new Sample(setting, mode, searches / (processes.CpuSeconds - cpu), perSecond);
     }
 
+    private Func<int, Task<int[]>> SearchOf(Target server, int k, int ef, string mode) => async query =>
+    {
+        var options = new SearchOptions(ef, k, Client.ConsistencyLevel.BoundedStaleness, Mode: mode);
+        return [.. (await server.SearchAsync(data.Table, data.Query(query).ToArray(), options, default)).Select(key => (int)key)];
+    };
+
     /// <returns>The number of searches.</returns>
-    private async Task<int> SearchForAsync(VectorSearch search, int clients, TimeSpan duration)
+    private async Task<int> SearchForAsync(Func<int, Task<int[]>> search, int clients, TimeSpan duration)
     {
         var (began, first) = (Stopwatch.GetTimestamp(), _nextQuery);
         await Task.WhenAll(Enumerable.Range(0, clients).Select(async client =>
         {
             while (Stopwatch.GetElapsedTime(began) < duration)
             {
-                await search(client, Interlocked.Increment(ref _nextQuery) % Dataset.Queries);
+                await search(Interlocked.Increment(ref _nextQuery) % Dataset.Queries);
             }
         }));
         return _nextQuery - first;
     }
 
-    private sealed record Setting(IVectorServer Server, int K, int Ef, double Recall);
+    private sealed record Setting(Target Server, int K, int Ef, double Recall);
 
     private sealed record Sample(Setting Setting, string Mode, double PerCpuSecond, double PerSecond);
 }

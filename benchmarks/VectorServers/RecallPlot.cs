@@ -5,17 +5,17 @@ namespace MiniMilvus.Benchmarks.VectorServers;
 /// <summary>Plots throughput against recall: a column for each k, and a row for each measure of throughput.</summary>
 internal static class RecallPlot
 {
-    public static string Render(Dataset data, IReadOnlyList<IVectorServer> servers, IReadOnlyList<RecallCurve> curves)
+    public static string Render(Dataset data, IReadOnlyList<Target> servers, IReadOnlyList<RecallCurve> curves)
     {
         List<Panel> panels =
         [
-            .. Row($"{IVectorServer.Clients} clients", "searches per second", point => point.PerSecond),
+            .. Row($"{EffortSweep.Clients} clients", "searches per second", point => point.PerSecond),
             .. Row("one client", "searches per server CPU second", point => point.PerCpuSecond),
         ];
         var figure = new Figure("vectors", $"Search through the server: {data.Name}", "", "Throughput against recall.", panels);
         return FigureSvg.Render(figure,
         [
-            $"HNSW with M {IVectorServer.M} and efConstruction {IVectorServer.EfConstruction}; ef starts at k and doubles at each point. "
+            $"{data.Table.Index} or k, which doubles at each point. "
                 + $"Clients and server share {Environment.ProcessorCount} cores.",
             .. servers.Select(server => $"{server.Name}: {server.Configuration}."),
         ]);

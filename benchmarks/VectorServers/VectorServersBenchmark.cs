@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Measuring;
+using MiniMilvus.Experiments;
 using MiniMilvus.Launcher;
-using ProcessTree = MiniMilvus.Experiments.ProcessTree;
+using Report = MiniMilvus.Benchmarks.Measuring.Report;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 
@@ -25,24 +26,23 @@ internal static class VectorServersBenchmark
             throw new ArgumentException($"--plot: expected a file in an existing directory, found '{plot}'");
         }
 
-        var (redis, postgres, chroma) = (await RedisServer.FindAsync(), await PgvectorServer.FindAsync(), BackgroundProcess.Find("chroma"));
-        report.Note(chroma is null ? "Chroma is left out: chroma is not on the PATH" : $"Chroma: {chroma}");
-        var data = await Dataset.OpenAsync(report, kind, rows);
-        var folder = Directory.CreateDirectory(Bench.NewFolder("vectors")).FullName;
-        try
+        await Task.WhenAll(RedisTarget.FindAsync(), PgvectorTarget.FindAsync());
+        var (data, few) = (await Dataset.OpenAsync(report, kind, rows), await Dataset.OpenAsync(report, kind, FixedCostRows));
+        Dictionary<string, double> fixedBytes = [];
+        await WithServersAsync(few, ["redis"], async servers =>
         {
-            var fixedBytes = await FixedCostsAsync(await Dataset.OpenAsync(report, kind, FixedCostRows), redis, folder);
-            await using IVectorServer ours = new MiniMilvusServer(await ServerProcess.StartAsync(Path.Combine(folder, "minimilvus")));
-            await using var redisServer = await RedisServer.StartAsync(redis, folder);
-            await using var pgvectorServer = await PgvectorServer.StartAsync(postgres, folder, data);
-            await using var chromaServer = chroma is null ? null : await ChromaServer.StartAsync(chroma, folder);
-            IVectorServer[] servers = [.. new[] { ours, redisServer, pgvectorServer, chromaServer }.OfType<IVectorServer>()];
-
-            await LoadAsync(report, data, servers, server => server.LoadAsync(data));
+            // An unused server has not yet compiled its code or grown its heap.
+            await Task.WhenAll(servers.Select(server => FillAsync(server, few)));
+            await new EffortSweep(few, rounds: 1, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);
+            fixedBytes = servers.ToDictionary(server => server.Name, server => server.Usage!.ResidentBytes);
+        });
+        await WithServersAsync(data, ["redis", "pgvector", .. FindChroma(report)], async servers =>
+        {
+            await LoadAsync(report, data, servers, server => FillAsync(server, data));
             var curves = await new EffortSweep(data, rounds, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);
             foreach (var server in servers)
             {
-                var resident = new ProcessTree(server.ProcessId).ResidentBytes;
+                var resident = server.Usage!.ResidentBytes;
                 report.Add(Measurement.Info($"{server.Name}: resident memory after the searches", resident / 1e6, "MB"));
                 if (data.Rows > FixedCostRows && fixedBytes.TryGetValue(server.Name, out var bytes))
                 {
@@ -52,72 +52,78 @@ internal static class VectorServersBenchmark
                 }
             }
 
-            AddCurves(report, curves, redisServer.Name);
+            AddCurves(report, curves, servers[1].Name);
             await File.WriteAllTextAsync(plot, RecallPlot.Render(data, servers, curves));
             report.Note($"The plot is in {Path.GetFullPath(plot)}");
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
+        });
     }
 
     /// <summary>Compares filtered searches that return text. Redis is left out, because it is not durable here.</summary>
     public static async Task RunDocumentsAsync(Report report, int rows, int rounds)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(rounds, 1, "--rounds");
-        var (postgres, chroma) = (await PgvectorServer.FindAsync(), BackgroundProcess.Find("chroma"));
-        report.Note(chroma is null ? "Chroma is left out: chroma is not on the PATH" : $"Chroma: {chroma}");
+        await PgvectorTarget.FindAsync();
         var documents = Documents.OfSentences(await Dataset.OpenAsync(report, ["real"], rows), SentenceData.Sentences());
-        await CompareDocumentsAsync(report, documents, postgres, chroma, rounds, startsUnindexed: true);
+        await CompareDocumentsAsync(report, documents, ["pgvector", .. FindChroma(report)], rounds, startsUnindexed: true);
     }
 
     /// <inheritdoc cref="DocumentSweep.RunAsync"/>
-    public static async Task CompareDocumentsAsync(
-        Report report, Documents documents, string postgres, string? chroma, int rounds, bool startsUnindexed)
+    public static Task CompareDocumentsAsync(Report report, Documents documents, string[] peers, int rounds, bool startsUnindexed) =>
+        WithServersAsync(documents.Vectors, peers, async servers =>
+        {
+            DocumentStore[] stores = [.. servers.Select(server => DocumentStore.Of(server, documents))];
+            await LoadAsync(report, documents.Vectors, servers, server => stores[servers.IndexOf(server)].LoadAsync());
+            var stored = (documents.Texts.Sum(text => text.Length) + (4.0 * documents.Vectors.Values.Length)) / 1e6;
+            var memory = servers[0].Usage!.AnonymousBytes / 1e6;
+            report.Add(Measurement.AtMost("anonymous memory at rest", memory, "MB", 200, stored, "text and vectors"));
+            await new DocumentSweep(report, documents, stores, rounds).RunAsync(startsUnindexed);
+        });
+
+    private static string[] FindChroma(Report report)
     {
-        var folder = Directory.CreateDirectory(Bench.NewFolder("vectors")).FullName;
+        var chroma = BackgroundProcess.Find("chroma");
+        report.Note(chroma is null ? "Chroma is left out: chroma is not on the PATH" : $"Chroma: {chroma}");
+        return chroma is null ? [] : ["chroma"];
+    }
+
+    /// <summary>Starts MiniMilvus and its peers. PostgreSQL holds all data in its shared buffers, and does no background work.</summary>
+    private static async Task WithServersAsync(Dataset data, string[] peers, Func<List<Target>, Task> run)
+    {
+        var (servers, megabytes) = (new List<Target>(), 128 + (data.Rows * ((2L * data.Dimension) + 1024) >> 20));
         try
         {
-            await using IVectorServer ours = new MiniMilvusServer(await ServerProcess.StartAsync(Path.Combine(folder, "minimilvus")));
-            await using var pgvectorServer = await PgvectorServer.StartAsync(postgres, folder, documents.Vectors);
-            await using var chromaServer = chroma is null ? null : await ChromaServer.StartAsync(chroma, folder);
-            IDocumentServer[] servers = [.. new[] { ours, pgvectorServer, chromaServer }.OfType<IDocumentServer>()];
-            await LoadAsync(report, documents.Vectors, servers, server => server.LoadAsync(documents));
-            using (var memory = new AnonymousMemory(ours.ProcessId))
+            foreach (var name in peers.Prepend(Measuring.ServerProcess.OwnProgram))
             {
-                var stored = (documents.Texts.Sum(text => text.Length) + (4.0 * documents.Vectors.Values.Length)) / 1e6;
-                report.Add(Measurement.AtMost("anonymous memory at rest", memory.Peak / 1e6, "MB", 200, stored, "text and vectors"));
+                var folder = Directory.CreateDirectory(Bench.NewFolder($"vectors-{servers.Count}")).FullName;
+                servers.Add(name != "pgvector" ? (await TargetSpec.ParseAsync(name)).Create(folder, new Dictionary<string, string>())
+                    : new PgvectorTarget(folder, $"shared_buffers={2 * megabytes}MB", $"maintenance_work_mem={megabytes}MB", "jit=off",
+                        $"max_parallel_maintenance_workers={Environment.ProcessorCount - 1}", "max_wal_size=8GB", "checkpoint_timeout=1h",
+                        "autovacuum=off", "enable_seqscan=off"));
+                await servers[^1].OpenAsync(default);
             }
 
-            await new DocumentSweep(report, documents, servers, rounds).RunAsync(startsUnindexed);
+            await run(servers);
         }
         finally
         {
-            Directory.Delete(folder, recursive: true);
+            await Task.WhenAll(servers.Select(server => server.DisposeAsync().AsTask()));
         }
     }
 
-    /// <summary>Resident bytes with few rows, after searches. An unused server has not yet compiled its code or grown its heap.</summary>
-    private static async Task<Dictionary<string, double>> FixedCostsAsync(Dataset few, string redis, string folder)
+    private static async Task FillAsync(Target server, Dataset data)
     {
-        await using IVectorServer ours = new MiniMilvusServer(await ServerProcess.StartAsync(Path.Combine(folder, "few")));
-        await using var redisServer = await RedisServer.StartAsync(redis, folder);
-        IVectorServer[] servers = [ours, redisServer];
-        await Task.WhenAll(servers.Select(server => server.LoadAsync(few)));
-        await new EffortSweep(few, rounds: 1, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);
-        return servers.ToDictionary(server => server.Name, server => new ProcessTree(server.ProcessId).ResidentBytes);
+        await server.CreateAsync(data.Table, default);
+        await server.LoadAsync(data.Table, data.Rows, data.Copy, default);
     }
 
-    private static async Task LoadAsync<T>(Report report, Dataset data, T[] servers, Func<T, Task> load)
-        where T : IVectorServer
+    private static async Task LoadAsync(Report report, Dataset data, List<Target> servers, Func<Target, Task> load)
     {
         report.Note(data.Name);
-        var loads = new List<(IVectorServer Server, ProcessTree Processes, double CpuBefore, double Seconds, double Peak)>();
+        var loads = new List<(Target Server, ProcessTree Processes, double CpuBefore, double Seconds, double Peak)>();
         foreach (var server in servers)
         {
             report.Note($"Loading {server.Name}: {server.Configuration}");
-            var processes = new ProcessTree(server.ProcessId);
+            var processes = server.Usage!;
             var (cpu, began, peak) = (processes.CpuSeconds, Stopwatch.GetTimestamp(), 0.0);
             var loading = load(server);
             while (await Task.WhenAny(loading, Task.Delay(500)) != loading)
@@ -137,10 +143,10 @@ internal static class VectorServersBenchmark
             report.Add(Measurement.Info($"{server.Name}: time to load and index", seconds, "s"));
             report.Add(Measurement.Info($"{server.Name}: CPU to load and index", processes.CpuSeconds - cpuBefore, "s"));
             var (name, peak) = ($"{server.Name}: peak memory while loading", Math.Max(sampledPeak, processes.PeakBytes) / 1e6);
-            report.Add(server is MiniMilvusServer && data.Dimension == Dataset.SyntheticDimension
+            report.Add(server is Server && data.Dimension == Dataset.SyntheticDimension
                 ? Measurement.RatioAtMost(name, peak, "MB", PeakPerVectorByteMax, vectors, "raw vectors")
                 : Measurement.Info(name, peak, "MB", vectors, "raw vectors"));
-            var count = await server.CountAsync();
+            var count = await server.CountAsync(data.Table, default);
             report.Check($"{server.Name} holds every row", count == data.Rows, $"{count} of {data.Rows} rows");
         }
     }
@@ -160,7 +166,7 @@ internal static class VectorServersBenchmark
             foreach (var recall in (double[])[TargetRecall, 0.99])
             {
                 Compare(report, [.. curves], recall, "one client", "searches/CPU s", point => point.PerCpuSecond, redis);
-                Compare(report, [.. curves], recall, $"{IVectorServer.Clients} clients", "searches/s", point => point.PerSecond, null);
+                Compare(report, [.. curves], recall, $"{EffortSweep.Clients} clients", "searches/s", point => point.PerSecond, null);
             }
         }
     }

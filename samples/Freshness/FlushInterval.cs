@@ -21,6 +21,10 @@ internal sealed class FlushInterval() : Experiment("flush-interval", order: 4)
 
     public override int Repeats(RunSettings run) => run.IsQuick ? 1 : run.Repeats;
 
+    public override IReadOnlyList<string> Options => Sized;
+
+    public override IEnumerable<string> FixedSettings => [Setting];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         foreach (var interval in trial.Shuffled<int>(trial.Run.IsQuick ? [0, 50, 200] : [0, 25, 50, 100, 200]))
@@ -30,7 +34,7 @@ internal sealed class FlushInterval() : Experiment("flush-interval", order: 4)
             await using var collection = await trial.CollectionAsync(server, ct);
             await trial.WarmUpAsync(server, round => [trial.InsertAsync(collection, new(PerSecond, 0, round), ct)], ct);
             var (before, start) = (await server.ObjectRequestsAsync("logs/", ct), trial.Clock.Now);
-            var load = await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0, Seconds: 1.6), ct);
+            var load = await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0, trial.Seconds(1.6)), ct);
             var (requests, seconds) = (await server.ObjectRequestsAsync("logs/", ct) - before, trial.Clock.Now - start);
             trial.Record("", interval, "ack_ms", load);
             trial.Record("", interval, "achieved_rows_per_s", load.AchievedPerSecond);

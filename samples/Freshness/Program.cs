@@ -8,10 +8,9 @@ return await new SampleProgram(
     Visibility.Summary,
     RunOptions.Text(Visibility.ProbesOption, "N", "visibility: probes for each rate and level (default 500; with --quick 60)"),
     RunOptions.Text(Saturation.RatesOption, "A,B,C", "saturation: the rates to offer, in rows/s (default: rising until saturation)"),
-    RunOptions.Text(Tenants.CountsOption, "A,B,C", "The collections of tenants (default 5,20,80) or soak (300); fewer with --quick"),
-    RunOptions.Text(SoakExperiment.SecondsOption, "S", "soak: the duration of the load (default 3600; with --quick 60)"))
+    RunOptions.Text(Tenants.CountsOption, "A,B,C", "The collections of tenants (default 5,20,80) or soak (300); fewer with --quick"))
 {
-    Validate = (Action<RunSettings>)Saturation.Validate + SoakExperiment.Validate,
+    Validate = (Action<RunSettings>)Saturation.Validate + SoakExperiment.Validate + Workload.Validate,
     IsFlushBudgetSpent = true,
-    Commands = [new RunbookCommand()],
+    Commands = options => [new RunbookCommand(options)],
 }.RunAsync(args);

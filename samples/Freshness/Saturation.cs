@@ -12,7 +12,7 @@ internal sealed class Saturation() : Experiment("saturation", order: 3)
     [
         ("x", "offered load, rows/s"),
         ("ack_ms", $"from when an upsert of {Workload.BatchRows} rows was due to its acknowledgment"),
-        ("search_ms", "from when a Strong search was due to its result"),
+        ("ann_search_ms", "from when a Strong search was due to its result"),
         ("achieved_rows_per_s", "acknowledged rows per second"),
         ("saturated", "1 if less than 80 % of the offered load was achieved"),
     ];
@@ -29,21 +29,23 @@ internal sealed class Saturation() : Experiment("saturation", order: 3)
 
     public override int Repeats(RunSettings run) => run.IsQuick ? 1 : run.Repeats;
 
+    public override IReadOnlyList<string> Options => [.. Sized, RatesOption];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var given = trial.Run.Options.GetValueOrDefault(RatesOption);
         var rising = Enumerable.Range(0, 10).Select(step => trial.Run.IsQuick ? 6_000 << (2 * step) : 4_000 << step);
-        var server = await trial.SharedServerAsync(ct);
+        var server = await trial.SharedTargetAsync(ct);
         foreach (var rate in given is null ? rising : trial.Shuffled(given.Distinct()))
         {
             await using var collection = await trial.CollectionAsync(server, ct);
-            var schedule = new Schedule(rate, WarmUpSeconds: 0.3, Seconds: trial.Run.IsQuick ? 1 : 1.5);
+            var schedule = new Schedule(rate, WarmUpSeconds: 0.3, trial.Seconds(trial.Run.IsQuick ? 1 : 1.5));
             var loads = await Task.WhenAll(
                 trial.RewriteAsync(collection, schedule, ct),
                 trial.SearchAsync(collection, schedule with { PerSecond = SearchesPerSecond }, ct));
             var (writes, achieved) = (loads[0], loads[0].AchievedPerSecond * Workload.BatchRows);
             trial.Record("", rate, "ack_ms", writes);
-            trial.Record("", rate, "search_ms", loads[1]);
+            trial.Record("", rate, "ann_search_ms", loads[1]);
             trial.Record("", rate, "achieved_rows_per_s", achieved);
             trial.Record("", rate, "saturated", writes.IsSaturated ? 1 : 0);
             await trial.VerifyAsync(collection, ct);
@@ -82,7 +84,7 @@ internal sealed class Saturation() : Experiment("saturation", order: 3)
                     },
                     .. achieved.Lines(Statistics.Mean),
                 ]),
-                new("Strong search, p50", offered, latency, samples.Of("search_ms").Lines(Statistics.Median)),
+                new("Strong search, p50", offered, latency, samples.Of("ann_search_ms").Lines(Statistics.Median)),
                 new("Acknowledgment, p50", offered, latency, acks.Lines(Statistics.Median)),
                 new("Acknowledgment, p99", offered, latency, acks.Lines(cell => cell.Percentile(99))),
             ])
@@ -95,7 +97,7 @@ internal sealed class Saturation() : Experiment("saturation", order: 3)
                    select new[]
                    {
                        setup.Key.Label, Format(cell.Key), cell.Of("achieved_rows_per_s").Mean().Cell(), cell.Of("ack_ms").Median().Cell(),
-                       cell.Of("ack_ms").Percentile(99).Cell(), cell.Of("search_ms").Median().Cell(),
+                       cell.Of("ack_ms").Percentile(99).Cell(), cell.Of("ann_search_ms").Median().Cell(),
                    },
             ],
         };

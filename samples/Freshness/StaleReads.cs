@@ -22,6 +22,10 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
 
     public override int Repeats(RunSettings run) => run.IsQuick ? 1 : run.Repeats;
 
+    public override IReadOnlyList<string> Options => Sized;
+
+    public override IEnumerable<string> FixedSettings => ["Proxy:GracefulTime"];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         await using var server = await trial.StartServerAsync(
@@ -34,7 +38,7 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
             await collection.FindsAsync(0, ConsistencyLevel.Strong, 0, ct);
             await server.LagQueryNodeAsync(lag, dropsSignalledTicks: false, ct);
             var acknowledged = new List<double>();
-            var schedule = new Schedule(WritesPerSecond, WarmUpSeconds: 0.3 + (lag / 1000.0), Seconds: 1);
+            var schedule = new Schedule(WritesPerSecond, WarmUpSeconds: 0.3 + (lag / 1000.0), trial.Seconds(1));
             await Task.WhenAll(
                 trial.LoadAsync(schedule, WriteAsync, ct, stream: 1),
                 trial.LoadAsync(schedule with { PerSecond = ReadsPerSecond }, ReadAsync, ct));
@@ -57,7 +61,8 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
             {
                 var level = Workload.Levels[request.Index % Workload.Levels.Length];
                 var sent = trial.Clock.Now;
-                var seen = (int)await collection.Writer.CountAsync(consistencyLevel: level, cancellationToken: ct) - Workload.Rows;
+                var seen = (int)await collection.Writer.CountAsync(consistencyLevel: level, cancellationToken: ct)
+                    - trial.Rows(Workload.Rows);
                 double staleness;
                 lock (acknowledged)
                 {

@@ -18,6 +18,8 @@ internal sealed class Stations() : Experiment("stations", order: 2)
         ("step_ms", "time since the previous station. For \"searchable\", which runs beside the reply, time since \"durable\""),
     ];
 
+    public override IReadOnlyList<string> Options => Sized;
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var server = (OwnServer)await trial.SharedServerAsync(ct);
@@ -26,7 +28,7 @@ internal sealed class Stations() : Experiment("stations", order: 2)
         await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0.3, Seconds: 0), ct);
         await collection.FindsAsync(0, ConsistencyLevel.Strong, 0, ct);
         await server.TraceAsync([.. s_path, Station.GrowingVisible], ct); // Discards the events of the lead-in.
-        var load = await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0, Seconds: trial.Run.IsQuick ? 0.8 : 1.5), ct);
+        var load = await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0, trial.Seconds(trial.Run.IsQuick ? 0.8 : 1.5)), ct);
         await trial.VerifyAsync(collection, ct);
         var events = (await server.TraceAsync([], ct)).ToLookup(e => e.Station);
 

@@ -15,7 +15,7 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
     [
         ("series", "the number of logs"),
         ("x", "the number of collections"),
-        ("visible_ms", "from when a one-row insert was due until a Strong search has found the row"),
+        ("send_to_found_ms", "from when a one-row insert was due until a Strong search has found the row"),
         ("memory_mb", "the server's working set after the load"),
         ("recovery_s", "from the start of a killed server until a Strong search of the busiest collection has answered"),
         ("cost_per_flush", "the requests that flush one collection, priced by the Tariff settings"),
@@ -56,6 +56,10 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
         return 1 / ((1 / writesPerSecond) + Math.Min(untilPause, ageMax));
     }
 
+    public override IReadOnlyList<string> Options => [.. Sized, CountsOption];
+
+    public override IEnumerable<string> FixedSettings => ["Coordinator:PChannels"];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var counts = trial.Run.Options.GetValueOrDefault(CountsOption) ?? (trial.Run.IsQuick ? [4, 16] : [5, 20, 80]);
@@ -68,7 +72,7 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
             {
                 var added = new TestCollection[count - tenants.Count];
                 await ForEachAsync(Enumerable.Range(0, added.Length), async i =>
-                    added[i] = await TestCollection.CreateAsync(server, trial.Seed, RowsPerCollection, ct));
+                    added[i] = await TestCollection.CreateAsync(server, trial.Seed, trial.Rows(RowsPerCollection), ct));
                 tenants.AddRange(added);
                 await ForEachAsync(added, tenant => tenant.Writer.FlushAsync(cancellationToken: ct));
                 await MeasureAsync(trial, server, tenants, logs == 1 ? "1 log" : $"{logs} logs", ct);
@@ -85,12 +89,13 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
         yield return new Figure(
             "tenants",
             "Many collections on shared logs",
-            $"Each collection starts with {RowsPerCollection} flushed rows. The load is {PerSecond} one-row inserts per second in total, "
+            $"Each collection starts with flushed rows. The load is {PerSecond} one-row inserts per second in total, "
             + "each followed by a Strong search. The k-th collection gets 1/k of the first one's load. Cost is the measured request "
             + "rate for 30 days, plus the measured price of a flush times the number of flushes that the seal settings would cause.",
             string.Join(" ", cells.Select(cell => Growth(cell.Setup, cell.Logs, cell.Samples))),
             [
-                new("Freshness", collections, new("median time until found (ms)", IsLog: true), Lines("visible_ms", Statistics.Median)),
+                new("Freshness", collections, new("median time until found (ms)", IsLog: true),
+                    Lines("send_to_found_ms", Statistics.Median)),
                 new("Memory", collections, new("working set (MB)"), Lines("memory_mb", Statistics.Mean)),
                 new("Recovery", collections, new("restart to the first answer (s)"), Lines("recovery_s", Statistics.Mean)),
                 .. samples.Of("cost_per_month").Count == 0
@@ -105,7 +110,7 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
                    from count in cell.Samples.GroupBy(s => s.X).OrderBy(g => g.Key)
                    select new[]
                    {
-                       cell.Setup.Label, cell.Logs, Format(count.Key), count.Of("visible_ms").Median().Cell(),
+                       cell.Setup.Label, cell.Logs, Format(count.Key), count.Of("send_to_found_ms").Median().Cell(),
                        count.Of("memory_mb").Mean().Cell(), count.Of("recovery_s").Mean().Cell(), count.Of("cost_per_month").Mean().Cell(),
                    },
             ],
@@ -126,9 +131,9 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
         var (shares, random, written) = (ZipfShares(tenants.Count), new Random(trial.Seed), new ConcurrentDictionary<int, bool>());
         await trial.WarmUpAsync(server, round => [trial.LoadAsync(new(PerSecond, 0, round), ProbeAsync, ct)], ct);
         var (before, start) = (await PriceAsync(), trial.Clock.Now);
-        var load = await trial.LoadAsync(new(PerSecond, WarmUpSeconds: 0, Seconds: trial.Run.IsQuick ? 1 : 5), ProbeAsync, ct);
+        var load = await trial.LoadAsync(new(PerSecond, WarmUpSeconds: 0, trial.Seconds(trial.Run.IsQuick ? 1 : 5)), ProbeAsync, ct);
         var perSecond = (await PriceAsync() - before) / (trial.Clock.Now - start);
-        trial.Record(logs, tenants.Count, "visible_ms", load);
+        trial.Record(logs, tenants.Count, "send_to_found_ms", load);
         trial.Record(logs, tenants.Count, "memory_mb", await server.GaugeAsync("dotnet.process.memory.working_set", ct) / 1e6);
 
         await server.KillAsync();
@@ -183,6 +188,6 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
         var (fewest, most) = (samples.Min(s => s.X), samples.Max(s => s.X));
         var (from, to) = (samples.FindAll(s => s.X == fewest), samples.FindAll(s => s.X == most));
         return $"On {setup.Label} with {logs}, from {fewest} to {most} collections, the median time until a row is found "
-            + $"{Findings.Change(from.Of("visible_ms"), to.Of("visible_ms"), Statistics.Median, "ms")}.";
+            + $"{Findings.Change(from.Of("send_to_found_ms"), to.Of("send_to_found_ms"), Statistics.Median, "ms")}.";
     }
 }

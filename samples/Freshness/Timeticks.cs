@@ -15,12 +15,16 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
     public override IReadOnlyList<(string, string)> Columns =>
     [
         ("series", "how the query node gets its ticks"),
-        ("search_ms", "from when a Strong search of an idle collection was due to its result"),
+        ("ann_search_ms", "from when a Strong search of an idle collection was due to its result"),
         ("entry_bytes_per_hour", "bytes of the entries appended to all logs while nothing was written, scaled to an hour"),
         ("puts_per_hour", "the logs' PUT requests in the same period, scaled to an hour"),
     ];
 
     public override int Repeats(RunSettings run) => run.IsQuick ? 1 : run.Repeats;
+
+    public override IReadOnlyList<string> Options => Sized;
+
+    public override IEnumerable<string> FixedSettings => ["StreamingNode:TimeTickPersist", "StreamingNode:TimeTickInterval"];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
@@ -39,10 +43,10 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
             await trial.WarmUpAsync(server, round => [trial.SearchAsync(collection, new(5 * SearchesPerSecond, 0, round), ct)], ct);
             var (before, start) = (await server.ObjectRequestsAsync("logs/", ct), trial.Clock.Now);
             await server.TraceAsync([Station.TimeTickStage], ct);
-            var searches = await trial.SearchAsync(collection, new(SearchesPerSecond, 0, trial.Run.IsQuick ? 1 : 1.6), ct);
+            var searches = await trial.SearchAsync(collection, new(SearchesPerSecond, 0, trial.Seconds(trial.Run.IsQuick ? 1 : 1.6)), ct);
             var entries = await server.TraceAsync([], ct);
             var (requests, hours) = (await server.ObjectRequestsAsync("logs/", ct) - before, (trial.Clock.Now - start) / 3600);
-            trial.Record(mode, 0, "search_ms", searches);
+            trial.Record(mode, 0, "ann_search_ms", searches);
             trial.Record(mode, 0, "entry_bytes_per_hour", entries.Sum(entry => entry.Bytes) / hours);
             trial.Record(mode, 0, "puts_per_hour", requests.Puts / hours);
         }
@@ -61,7 +65,8 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
             + "and is scaled to an hour. A missing bar on the right means that nothing was written.",
             string.Join(" ", setups.Select(Cost)),
             [
-                new("Strong search, p50", new("latency (ms)", IsLog: true), categories, BarsOf(samples.Of("search_ms"), Statistics.Median)),
+                new("Strong search, p50", new("latency (ms)", IsLog: true), categories,
+                    BarsOf(samples.Of("ann_search_ms"), Statistics.Median)),
                 new("Written while idle", new("log entries (kB per hour)"), categories, BarsOf(kilobytes, Statistics.Mean)),
             ])
         {
@@ -72,8 +77,8 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
                    from mode in s_modes
                    select new[]
                    {
-                       setup.Key.Label, mode, setup.Of("search_ms", mode).Median().Cell(),
-                       setup.Of("search_ms", mode).Percentile(99).Cell(),
+                       setup.Key.Label, mode, setup.Of("ann_search_ms", mode).Median().Cell(),
+                       setup.Of("ann_search_ms", mode).Percentile(99).Cell(),
                        setup.Of("entry_bytes_per_hour", mode).Mean().Cell(), setup.Of("puts_per_hour", mode).Mean().Cell(),
                    },
             ],
@@ -89,7 +94,7 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
     private static string Cost(IGrouping<Setup, Sample> setup)
     {
         return $"On {setup.Key.Label}, from ticks {OnDemand} to ticks {Stored}, the median search "
-            + $"{Change("search_ms", Statistics.Median, "ms")}. The idle logs' hourly growth "
+            + $"{Change("ann_search_ms", Statistics.Median, "ms")}. The idle logs' hourly growth "
             + $"{Change("entry_bytes_per_hour", Statistics.Mean, "bytes")}.";
 
         string Change(string metric, Func<IEnumerable<Sample>, Estimate?> estimate, string unit) =>

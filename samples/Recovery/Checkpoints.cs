@@ -41,9 +41,14 @@ internal sealed class Checkpoints() : Experiment("checkpoints", order: 3)
     public static (int Rows, int[] Intervals) Plan(RunSettings run) =>
         run.IsQuick ? (81_000, [6_000, 54_000, 162_000]) : (135_000, [6_000, 18_000, 90_000, 270_000]);
 
+    public override IReadOnlyList<string> Options => Common;
+
+    public override IEnumerable<string> FixedSettings => ["StreamingNode:SegmentRowsMax"];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var (rows, intervals) = Plan(trial.Run);
+        trial.State("rows", rows);
         foreach (var interval in trial.Shuffled(intervals))
         {
             var settings = new Dictionary<string, string>(s_timers) { ["StreamingNode:SegmentRowsMax"] = $"{interval}" };

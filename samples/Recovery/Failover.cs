@@ -27,6 +27,8 @@ internal sealed class Failover() : Experiment("cluster", order: 5)
     public override IEnumerable<string> Select(IReadOnlyList<string> backends) =>
         backends.Where(b => b == Backends.Quorum || Backends.IsBucket(b)).Select(b => b == Backends.Quorum ? b : Backends.S3Bucket);
 
+    public override IReadOnlyList<string> Options => [.. Common, RowsOption];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         if (trial.Setup.Backend == Backends.S3Bucket && trial.Run.S3 is null && !OwnCluster.CanStartMinio)
@@ -36,7 +38,7 @@ internal sealed class Failover() : Experiment("cluster", order: 5)
         }
 
         await using var cluster = await trial.StartClusterAsync(ct);
-        var collection = await TestCollection.CreateAsync(cluster, trial.Seed, rows: 5_000, ct);
+        var collection = await TestCollection.CreateAsync(cluster, trial.Seed, trial.Rows(5_000), ct);
         await new FailoverRun(trial, cluster, collection).RunAsync(ct);
         await trial.VerifyAsync(collection, ct);
     }

@@ -24,9 +24,13 @@ internal sealed class LostMachine() : Experiment("lost-machine", order: 6)
 
     public override int Repeats(RunSettings run) => (run.Repeats + 1) / 2;
 
+    public override IReadOnlyList<string> Options => [.. Common, RowsOption];
+
+    public override IEnumerable<string> FixedSettings => ["MetaType"];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
-        var sizes = trial.Run.Options.GetValueOrDefault(Replay.RowsOption)
+        var sizes = trial.Run.Options.GetValueOrDefault(RowsOption)
             ?? (trial.Run.IsQuick ? [2_000, 20_000] : [2_000, 20_000, 200_000]);
         foreach (var size in trial.Shuffled(sizes.Distinct()))
         {
@@ -124,7 +128,7 @@ internal sealed class LostMachine() : Experiment("lost-machine", order: 6)
     }
 
     private static Task<IReadOnlyList<long>> SearchAsync(TestCollection collection, CancellationToken ct) =>
-        collection.SearchAsync(collection.Vectors.Of(0), 10, new() { ConsistencyLevel = ConsistencyLevel.Strong }, ct);
+        collection.SearchNearAsync(0, ConsistencyLevel.Strong, 0, ct);
 
     private static Panel BySize(IGrouping<Setup, Sample> setup) => new(
         $"{setup.Key.Label}: after kill -9", new("rows", IsLog: true), new("time to the first answer (s)"),

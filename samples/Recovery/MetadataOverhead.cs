@@ -14,20 +14,23 @@ internal sealed class MetadataOverhead() : Experiment("metadata", order: 7)
     [
         ("series", "MetaType"),
         ("rows_per_second", $"one turn of {Writers} clients that each await inserts of {RowsPerInsert} rows into a new collection"),
-        ("search_ms", $"the mean of one turn of consecutive Strong searches in {SearchedRows} rows"),
+        ("search_ms", "the mean of one turn of consecutive Strong searches"),
     ];
 
     public override IEnumerable<string> Select(IReadOnlyList<string> backends) => backends.Where(Backends.IsBucket);
 
+    public override IReadOnlyList<string> Options => Sized;
+
+    public override IEnumerable<string> FixedSettings => ["MetaType"];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
-        var types = trial.Shuffled(s_types);
+        var (types, rows, seconds) = (trial.Shuffled(s_types), trial.Rows(SearchedRows), trial.Seconds(1));
         await using OwnServer first = await StartAsync(types[0]), second = await StartAsync(types[1]);
         OwnServer[] servers = [first, second];
-        var searched = await Task.WhenAll(servers.Select(server => TestCollection.CreateAsync(server, trial.Seed, SearchedRows, ct)));
-        var strong = new SearchParameters { ConsistencyLevel = ConsistencyLevel.Strong };
+        var searched = await Task.WhenAll(servers.Select(server => TestCollection.CreateAsync(server, trial.Seed, rows, ct)));
         await AlternateAsync("search_ms", async i =>
-            1000 / await RateAsync(1, () => searched[i].SearchAsync(searched[i].Vectors.Of(0), 10, strong, ct)));
+            1000 / await RateAsync(1, () => searched[i].SearchNearAsync(0, ConsistencyLevel.Strong, 0, ct)));
         await AlternateAsync("rows_per_second", async i =>
         {
             // Dropped after the turn, so that its indexing does not slow the other server.
@@ -59,7 +62,7 @@ internal sealed class MetadataOverhead() : Experiment("metadata", order: 7)
             var (began, calls) = (trial.Clock.Now, 0);
             await Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
             {
-                for (; trial.Clock.Now - began < 1; Interlocked.Increment(ref calls))
+                for (; trial.Clock.Now - began < seconds; Interlocked.Increment(ref calls))
                 {
                     await call();
                 }
@@ -74,7 +77,7 @@ internal sealed class MetadataOverhead() : Experiment("metadata", order: 7)
         yield return new(
             "metadata",
             "Metadata in a folder (Embedded) and in the bucket",
-            "Both servers keep their log in the bucket. They take turns of one second under a closed-loop load.",
+            "Both servers keep their log in the bucket. They take turns under a closed-loop load.",
             string.Join(' ', setups.Select(setup => $"{setup.Key.Label}: with the metadata in the bucket, insert throughput "
                 + $"{Change(setup, "rows_per_second", "rows/s")}. Strong search latency {Change(setup, "search_ms", "ms")}.")),
             [PanelOf("Inserts", "throughput (rows/s)", "rows_per_second"), PanelOf("Strong searches", "mean latency (ms)", "search_ms")]);

@@ -25,7 +25,7 @@ internal sealed class Partitions() : Experiment("partitions", order: 8)
         .. From("all", "coordinator", "streamingnode", "querynode", "logstore"),
     ];
 
-    public static Option<string>[] Options =>
+    public static Option<string>[] OwnOptions =>
     [
         new NamesOption(LinksOption, "The links that partitions cuts, such as streamingnode:minio,all:querynode (default: each)", s_links),
         new NamesOption(CutsOption, "How partitions cuts them (default silent,refused)", s_cuts),
@@ -51,6 +51,8 @@ internal sealed class Partitions() : Experiment("partitions", order: 8)
 
     public override IEnumerable<string> Select(IReadOnlyList<string> backends) => new Failover().Select(backends);
 
+    public override IReadOnlyList<string> Options => [.. Common, RowsOption, LinksOption, CutsOption, HoldOption];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var run = trial.Run;
@@ -64,8 +66,8 @@ internal sealed class Partitions() : Experiment("partitions", order: 8)
                    from kind in run.Names.GetValueOrDefault(CutsOption, s_cuts)
                    select (link, kind);
         await using var cluster = await trial.StartClusterAsync(ct, cutsLinks: true);
-        var collection = await TestCollection.CreateAsync(cluster, trial.Seed, rows: 5_000, ct);
-        var holdSeconds = run.Options.GetValueOrDefault(HoldOption, [DefaultHoldSeconds])[0];
+        var collection = await TestCollection.CreateAsync(cluster, trial.Seed, trial.Rows(5_000), ct);
+        var holdSeconds = trial.State("seconds", run.Options.GetValueOrDefault(HoldOption, [DefaultHoldSeconds])[0]);
         await new PartitionRun(trial, cluster, collection, holdSeconds).RunAsync(trial.Shuffled(cuts), ct);
         trial.Note($"rows of repeat {trial.Repeat}", $"{await trial.VerifyAsync(collection, ct)}");
     }

@@ -26,15 +26,12 @@ internal sealed class PowerCut() : Experiment("power-cut", order: 4)
     public override int Repeats(RunSettings run) => run.IsQuick ? 1 : run.Repeats;
 
     public override IEnumerable<string> Select(IReadOnlyList<string> backends) =>
-        backends.Contains(Backends.External) ? [] : [Backends.SimulatedDisk];
+        !backends.Any(Backends.IsOwn) ? [] : [Backends.SimulatedDisk];
+
+    public override IReadOnlyList<string> Options => [];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
-        if (trial.Run.Set.Count + trial.Run.Sweep.Count > 0)
-        {
-            trial.Note("settings", "--set and --sweep have no effect, because this experiment starts no server");
-        }
-
         foreach (var (series, disk) in new[] { (WithFsync, SafeDisk), (WithoutFsync, inner => new NoFsyncDisk(inner)) })
         {
             for (var (step, isLast) = (1, false); !isLast; step++)

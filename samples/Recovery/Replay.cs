@@ -7,7 +7,6 @@ namespace MiniMilvus.Recovery;
 internal sealed class Replay() : Experiment(Key, order: 2)
 {
     public const string Key = "replay";
-    public const string RowsOption = "--rows";
     private const int RowsMax = 5_000_000;
     private const int RowsPerInsert = 500;
 
@@ -44,6 +43,8 @@ internal sealed class Replay() : Experiment(Key, order: 2)
             throw MiniMilvusException.Invalid($"{RowsOption}: expected sizes from 1 to {RowsMax}, found {found}");
         }
     }
+
+    public override IReadOnlyList<string> Options => [.. Common, RowsOption];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
@@ -135,10 +136,7 @@ internal sealed class Replay() : Experiment(Key, order: 2)
 
     private static Figure PlotSlope(IReadOnlyList<Sample> samples)
     {
-        var fits = samples.BySetup().Select(setup => (
-            setup.Key.Label,
-            Bytes: Statistics.Fit(Restarts(setup, "replayed_bytes", 1e6)),
-            Entries: Statistics.Fit(Restarts(setup, "replayed_entries", 1)))).ToList();
+        var fits = samples.BySetup().ConvertAll(setup => (setup.Key.Label, Bytes: Statistics.Fit(Restarts(setup))));
         var findings = fits.Select(f => f.Bytes is not { } fit
             ? $"{f.Label}: too few restarts to fit a line."
             : fit.Slope.Low > 0 ? $"{f.Label}: {fit.Slope} ms per MB, R² = {fit.RSquared:F2}."
@@ -150,22 +148,16 @@ internal sealed class Replay() : Experiment(Key, order: 2)
             + "Lines are least-squares fits. The slope is the cost of more log, with its 95 % interval in brackets, and the intercept is "
             + "the fixed cost of starting the readers. Process start, log open and indexing after the replay are excluded.",
             string.Join(' ', findings),
-            [
-                PanelOf("By bytes", "log replayed (MB)", "replayed_bytes", 1e6),
-                PanelOf("By entries", "log replayed (entries)", "replayed_entries", 1),
-            ])
+            [new("", new("log replayed (MB)"), new("replay time (ms)"), [.. samples.BySetup().SelectMany(s => Marks(s.Key, Restarts(s)))])])
         {
             Table =
             [
-                ["setup", "slope (ms per MB)", "slope (ms per entry)", "intercept (ms)", "R²"],
-                .. fits.Select(f => f is { Bytes: { } bytes, Entries: { } entries }
-                    ? [f.Label, $"{bytes.Slope}", $"{entries.Slope}", Statistics.Format(bytes.Intercept), $"{bytes.RSquared:F2}"]
-                    : new[] { f.Label, "", "", "", "" }),
+                ["setup", "slope (ms per MB)", "intercept (ms)", "R²"],
+                .. fits.Select(f => f is { Bytes: { } bytes }
+                    ? [f.Label, $"{bytes.Slope}", Statistics.Format(bytes.Intercept), $"{bytes.RSquared:F2}"]
+                    : new[] { f.Label, "", "", "" }),
             ],
         };
-
-        Panel PanelOf(string title, string axis, string metric, double unit) => new(
-            title, new(axis), new("replay time (ms)"), [.. samples.BySetup().SelectMany(s => Marks(s.Key, Restarts(s, metric, unit)))]);
     }
 
     private static IEnumerable<Mark> Marks(Setup setup, List<(double X, double Y)> restarts)
@@ -180,9 +172,9 @@ internal sealed class Replay() : Experiment(Key, order: 2)
     }
 
     /// <summary>The amount replayed and the replay time of each restart.</summary>
-    private static List<(double X, double Y)> Restarts(IEnumerable<Sample> samples, string metric, double unit) =>
+    private static List<(double X, double Y)> Restarts(IEnumerable<Sample> samples) =>
     [
-        .. samples.Of(metric)
-            .Join(samples.Of("replay_ms"), s => (s.Repeat, s.X), s => (s.Repeat, s.X), (x, y) => (x.Value / unit, y.Value)),
+        .. samples.Of("replayed_bytes")
+            .Join(samples.Of("replay_ms"), s => (s.Repeat, s.X), s => (s.Repeat, s.X), (x, y) => (x.Value / 1e6, y.Value)),
     ];
 }

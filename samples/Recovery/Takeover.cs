@@ -16,7 +16,7 @@ internal sealed class Takeover() : Experiment("takeover", order: 6)
     public override IReadOnlyList<(string Name, string Meaning)> Columns =>
     [
         ("series", $"the signal to a query node, or {Failover.NoFault}"),
-        ("slowest_read_ms", $"the slowest read that was due within {PhaseSeconds} s of the signal, timed from when it was due"),
+        ("slowest_read_ms", "the slowest read that was due in the seconds after the signal, timed from when it was due"),
         ("failed_reads", "those of these reads that returned an error"),
     ];
 
@@ -25,6 +25,8 @@ internal sealed class Takeover() : Experiment("takeover", order: 6)
     /// <summary>Only in a bucket does a successor start with cold segments.</summary>
     public override IEnumerable<string> Select(IReadOnlyList<string> backends) =>
         backends.Any(Backends.IsBucket) ? [Backends.S3Bucket] : [];
+
+    public override IReadOnlyList<string> Options => [.. Sized.Except(["--ef"])];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
@@ -48,7 +50,7 @@ internal sealed class Takeover() : Experiment("takeover", order: 6)
                 await cluster.WaitUntilSettledAsync(ct);
             }
 
-            var load = LoadAsync(PhaseSeconds);
+            var load = LoadAsync(trial.Seconds(PhaseSeconds));
             await Task.WhenAll(load, phase switch
             {
                 Freeze => cluster.PauseAsync(victim),
@@ -63,7 +65,7 @@ internal sealed class Takeover() : Experiment("takeover", order: 6)
 
         await passages.VerifyAsync(ct);
 
-        Task<LoadResult[]> LoadAsync(int seconds) => Task.WhenAll(
+        Task<LoadResult[]> LoadAsync(double seconds) => Task.WhenAll(
             trial.LoadAsync(new(ReadsPerSecond, 0, seconds), due => TryAsync("read", passages.ReadAsync(due.Index, ct)), ct),
             trial.LoadAsync(new(WritesPerSecond, 0, seconds), due => TryAsync("write", passages.ReplaceAsync(due.Index, ct)), ct, 1));
 
@@ -88,7 +90,7 @@ internal sealed class Takeover() : Experiment("takeover", order: 6)
         yield return new(
             "takeover",
             "Reads while a query node is replaced",
-            $"Two processes of each role serve {Passages.Rows:N0} synthetic passages in two shards from a bucket. Each second, "
+            "Two processes of each role serve synthetic passages in two shards from a bucket. Each second, "
             + $"{WritesPerSecond} upserts and {ReadsPerSecond} Strong reads are sent, whether or not earlier ones have been answered. "
             + "The reads are BM25 searches, filtered vector searches and lookups. Each bar is the mean of the repeats.",
             string.Join(' ', samples.BySetup().Select(setup => $"{setup.Key.Label}: the slowest read of all repeats took "

@@ -1,5 +1,3 @@
-using Grpc.Core;
-
 namespace MiniMilvus.Recovery;
 
 /// <summary>What does a client see of a crash? Inserts arrive at a fixed rate while the server is killed and restarted.</summary>
@@ -26,35 +24,38 @@ internal sealed class Timeline() : Experiment("timeline", order: 1)
 
     public override int Repeats(RunSettings run) => (run.Repeats + 1) / 2;
 
+    public override IReadOnlyList<string> Options => [.. Sized, .. CrashOptions];
+
+    public override bool NeedsCrash => true;
+
+    public override IEnumerable<string> Select(IReadOnlyList<string> backends) => backends;
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
-        var launched = trial.Clock.Now;
-        await using var server = await trial.StartServerAsync(new Dictionary<string, string>(), ct);
-
-        // The load must outlast the outage, and the first start predicts how long the second will take.
-        var secondsAfter = Math.Ceiling(trial.Clock.Now - launched) + (trial.Run.IsQuick ? 2 : 3);
+        await using var server = await trial.StartTargetAsync(ct);
+        var secondsAfter = trial.Seconds(trial.Run.IsQuick ? 2 : 3);
         await using (var scratch = await TestCollection.CreateAsync(server, trial.Seed, rows: 0, ct))
         {
             await trial.WarmUpAsync(server, round =>
                 [trial.LoadAsync(new(InsertsPerSecond, 0, round), async _ => (await scratch.InsertAsync(1, ct)).Key >= 0, ct)], ct);
         }
 
-        var collection = await TestCollection.CreateAsync(server, trial.Seed, rows: 0, ct);
+        await using var collection = await TestCollection.CreateAsync(server, trial.Seed, trial.Rows(0), ct);
         var killing = new TaskCompletionSource<double>();
         var crash = CrashAsync();
-        var schedule = new Schedule(InsertsPerSecond, WarmUpSeconds, SecondsBefore + secondsAfter);
+        var schedule = new Schedule(InsertsPerSecond, WarmUpSeconds, Target.RequestSecondsMax + secondsAfter) { End = EndAsync() };
         var loading = trial.LoadAsync(schedule, InsertAsync, ct);
         await Task.WhenAll(crash, loading);
         Record(trial, await loading, await killing.Task, await crash);
         await trial.VerifyAsync(collection, ct);
 
+        async Task<double> EndAsync() => await crash + secondsAfter;
+
         async Task<double> CrashAsync()
         {
             await Task.Delay(TimeSpan.FromSeconds(WarmUpSeconds + SecondsBefore), ct);
             killing.SetResult(trial.Clock.Now);
-            await server.KillAsync();
-            await server.RestartAsync([], ct);
-            server.Reconnect();
+            await server.CrashAsync(ct);
             return trial.Clock.Now;
         }
 
@@ -78,7 +79,7 @@ internal sealed class Timeline() : Experiment("timeline", order: 1)
                 await collection.InsertAsync(1, ct);
                 return true;
             }
-            catch (RpcException) when (killing.Task.IsCompleted)
+            catch (Exception) when (killing.Task.IsCompleted) // Each driver has its own errors for an outage.
             {
                 return false;
             }

@@ -9,9 +9,9 @@ public sealed class DocumentLedgerTests
     /// <summary>Document 0 gets versions 1 to 5 at the times 1 to 5. The fifth is a delete, and a sixth is unacknowledged.</summary>
     public DocumentLedgerTests()
     {
-        while (_ledger.Begin(0) is { } version and <= 5)
+        for (var version = 1; version <= 6; version++)
         {
-            _ledger.Acknowledge(0, version, time: version);
+            _ledger.Begin(0, new(version - 0.5) { Acknowledged = version <= 5 ? version : double.PositiveInfinity });
         }
     }
 
@@ -28,7 +28,7 @@ public sealed class DocumentLedgerTests
     [Fact]
     public void Absent_document_is_a_loss_unless_it_may_be_deleted()
     {
-        _ledger.Acknowledge(1, _ledger.Begin(1)!.Value, time: 1);
+        _ledger.Begin(1, new(0) { Acknowledged = 1 });
 
         Assert.Null(_ledger.Check([], 9, [0]));
         Assert.Equal("document 1 has 0 of its 8 rows", _ledger.Check([], 9, [0, 1]));
@@ -47,7 +47,7 @@ public sealed class DocumentLedgerTests
     }
 
     [Fact]
-    public void Document_has_one_write_at_a_time() => Assert.Null(_ledger.Begin(0));
+    public void Document_has_one_write_at_a_time() => Assert.Null(_ledger.Begin(0, new(9)));
 
     private List<Passage> Rows(int document, int version) =>
     [

@@ -61,13 +61,15 @@ public sealed class FailoverTests
     [InlineData("--cluster", "cluster")]
     [InlineData("--only cluster", "cluster")]
     [InlineData("--only timeline --cluster", "timeline,cluster")]
-    public void Cluster_runs_only_on_request(string arguments, string expected)
+    public async Task Cluster_runs_only_on_request(string arguments, string expected)
     {
         var options = new RunOptions([new Timeline(), new Failover()], []);
-        var command = new System.CommandLine.Command("recovery");
+        var command = new System.CommandLine.Command("recovery") { new System.CommandLine.Option<string>("--output") };
         options.All.ToList().ForEach(command.Options.Add);
 
-        Assert.Equal(expected, string.Join(',', options.Read(command.Parse(arguments)).Experiments));
+        var run = await options.ReadAsync(command.Parse($"--output out {arguments}"), _ => { }, default);
+
+        Assert.Equal(expected, string.Join(',', run.Experiments));
     }
 
     private static IReadOnlyList<Sample> Record(int repeat, string fault, Gap gap, double[] changes)

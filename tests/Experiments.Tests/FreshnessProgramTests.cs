@@ -60,6 +60,18 @@ public sealed class FreshnessProgramTests : IDisposable
         Assert.Contains("Stored data", await File.ReadAllTextAsync(Path.Combine(Folder, "soak.svg")));
     }
 
+    /// <summary>Under root, PostgreSQL runs as another user, who may be unable to read its installation.</summary>
+    [LongFact("redis-server", "chroma", "pg_config")]
+    public async Task Other_engines_are_started_killed_and_audited()
+    {
+        string[] targets = Environment.IsPrivilegedProcess ? ["redis-aof", "chroma"] : ["redis-aof", "chroma", "pgvector-standby"];
+
+        var (code, errors) = await RunAsync("--engines", "--quick", "--repeats", "1", "--targets", string.Join(',', targets));
+
+        Assert.True(code == 0, errors);
+        Assert.Equal(targets.Length, RunFiles.Read(Folder, "Freshness").Samples.Of("lost_rows").Count);
+    }
+
     [Fact]
     public void Busy_tenant_is_flushed_by_age_and_a_rare_one_after_each_write()
     {
@@ -115,6 +127,12 @@ public sealed class FreshnessProgramTests : IDisposable
     [InlineData("--backends tape", "expected some of local, bucket, quorum, found 'tape'")]
     [InlineData("--backends local --only flush-interval", "can run on local")]
     [InlineData("--rates 0", "expected at least 20 rows/s")]
+    [InlineData("--only stations --probes 3", "--probes does not apply to stations")]
+    [InlineData("--only tenants --sweep Coordinator:PChannels=1,2", "Coordinator:PChannels does not apply to tenants")]
+    [InlineData("--quick runbook", "--quick does not apply to runbook")]
+    [InlineData("--sweep Coordinator:PChannels=many runbook", "found 'many'")]
+    [InlineData("--index FLAT,M=4", "FLAT has no parameter 'M'")]
+    [InlineData("--stop-command true", "need each other")]
     [InlineData("--fast", "--fast")]
     public async Task Bad_option_is_one_line_and_writes_nothing(string arguments, string expected)
     {
@@ -129,18 +147,6 @@ public sealed class FreshnessProgramTests : IDisposable
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         await AssertRejectedAsync($"expected a Milvus server at {socket.LocalEndPoint}", "--address", $"{socket.LocalEndPoint}");
-    }
-
-    [Fact]
-    public void Recall_counts_hits_that_are_as_near_as_the_true_nearest_rows()
-    {
-        var vectors = new SyntheticVectors(seed: 1);
-        var query = vectors.Of(-5);
-        var truth = new Ingest.NearestRows([query], vectors);
-        truth.Add(0, 300);
-        var nearest = Enumerable.Range(0, 300).Select(key => (long)key)
-            .OrderBy(key => vectors.Of(key).Zip(query, (a, b) => Math.Pow(a - b, 2)).Sum()).ToArray();
-        Assert.Equal([1, 0.7, 0], new[] { nearest[..10], nearest[3..13], nearest[10..20] }.Select(hits => truth.Recall(0, hits)));
     }
 
     private static string[] ChildrenOf(int id)

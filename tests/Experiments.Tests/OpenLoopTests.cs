@@ -33,6 +33,18 @@ public sealed class OpenLoopTests
         var load = await RunAsync(new(OpenLoop.InFlightMax, 0, Seconds: 4), _ => RespondAtAsync(Math.Max(3, _clock.Now + 0.001)));
         Assert.Equal(4 * OpenLoop.InFlightMax, load.Responses.Count);
         Assert.Equal(1000, load.Responses[2 * OpenLoop.InFlightMax].LatencyMs, tolerance: 10);
+        Assert.Equal(0, load.Late);
+    }
+
+    [Fact]
+    public async Task Generator_that_falls_behind_counts_its_late_requests()
+    {
+        var load = await RunAsync(new(100, 0, Seconds: 3), request =>
+        {
+            _clock.Skip(request.Index == 50 ? 1 : 0);
+            return Task.FromResult(true);
+        });
+        Assert.InRange(load.Late, 97, 100);
     }
 
     [Fact]

@@ -31,14 +31,14 @@ public sealed class PartitionsTests
     [InlineData("--cuts", "slow")]
     [InlineData("--hold", "0")]
     [InlineData("--hold", "5,10")]
-    public void Invalid_option_is_rejected_before_a_cluster_starts(string option, string value)
+    public async Task Invalid_option_is_rejected_before_a_cluster_starts(string option, string value)
     {
-        var options = new RunOptions([new Partitions()], Partitions.Options);
-        var command = new System.CommandLine.Command("recovery");
+        var options = new RunOptions([new Partitions()], Partitions.OwnOptions);
+        var command = new System.CommandLine.Command("recovery") { new System.CommandLine.Option<string>("--output") };
         options.All.ToList().ForEach(command.Options.Add);
 
-        var error = Assert.Throws<MiniMilvusException>(() =>
-            Partitions.Validate(options.Read(command.Parse(["--partitions", option, value]))));
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() =>
+            options.ReadAsync(command.Parse(["--output", "out", "--partitions", option, value]), Partitions.Validate, default));
 
         Assert.StartsWith($"{option}: expected", error.Message);
     }

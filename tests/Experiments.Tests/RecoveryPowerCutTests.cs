@@ -69,7 +69,7 @@ public sealed class RecoveryPowerCutTests
             hooks.GetProperties().Concat(typeof(HostOptions).GetProperties()),
             property => property.PropertyType.ToString().Contains(nameof(IDisk), StringComparison.Ordinal));
         Assert.DoesNotContain(
-            ServerSettings.Effective(new Dictionary<string, string>()).Keys,
+            ServerSettings.Effective(new() { Backends = [Backends.Local] }).All.Keys,
             name => name.Split(':')[^1].Contains("sync", StringComparison.OrdinalIgnoreCase));
     }
 

@@ -170,7 +170,7 @@ public sealed class RunbookInputTests : IDisposable
     private async Task<string> RejectAsync(string step, float[][] queries, params string[] options)
     {
         var output = Path.Combine(_folder.Path, "out");
-        var parsed = new RootCommand { new Option<string>("--output") { Recursive = true }, new RunbookCommand() }.Parse(
+        var parsed = new RootCommand { new Option<string>("--output") { Recursive = true }, new RunbookCommand(new([], [])) }.Parse(
         [
             "runbook", WriteRunbook($"data:\n  1: {{operation: insert, start: 0, end: 2}}\n  {step}"), "--output", output,
             "--vectors", WriteVectors("a.fbin", s_rows), "--queries", WriteVectors("q.fvecs", queries), "--warm-up", "0", .. options,

@@ -21,17 +21,25 @@ public sealed class RunbookRunTests : IDisposable
 
     [Theory]
     [InlineData("nothing", 0, "1", "in memory only")]
-    [InlineData("loss", 1, "0.9", "after step 5: lost rows: 1, the first with key 12")]
-    [InlineData("resurrection", 1, "0.9", "after step 5: resurrected rows: 1, the first with key 3")]
+    [InlineData("loss", 1, "0.9", "after step 5, of 45 acknowledged rows, 1 are missing")]
+    [InlineData("resurrection", 1, "0.9", "1 deleted rows are present; the first wrong key is 3")]
     [InlineData("resurrection", 1, "0.9", "step 6: a search returned the resurrected key 3")]
-    [InlineData("stale", 1, "0.9", "after step 5: stale rows: 1, the first with key 7")]
-    [InlineData("duplicate", 1, "1", "the server counts 46 rows for 45 keys")]
+    [InlineData("stale", 1, "0.9", "1 changed; the first wrong key is 7")]
+    [InlineData("duplicate", 1, "1", "0 are missing, 1 duplicated")]
     public async Task Planted_damage_sets_the_exit_code_and_the_recall(string damage, int code, string worstRecall, string message)
     {
-        var run = new RunbookRun
+        var run = ExactServer.RunOf(() => new ExactServer
         {
-            Targets = [new("fake", false, [])], Repeats = 2, Output = _output.Path, CreateTarget = (_, _, _, _) => new ExactServer(damage),
-        };
+            OnKill = (server, table) => damage switch
+            {
+                "loss" => server.DeleteAsync(table, [12], default),
+                "resurrection" => server.WriteAsync(table, [3], [s_data.Of(3)], mayExist: false, default),
+                "stale" => server.WriteAsync(table, [7], [s_data.Of(7)], mayExist: true, default),
+                "duplicate" => server.WriteAsync(table, [40], [s_data.Of(40)], mayExist: false, default),
+                _ => Task.CompletedTask,
+            },
+        }, _output.Path) with { Repeats = 2 };
+
         Assert.Equal(code, await PlayAsync(run));
         Assert.Contains(message, Read("report.html"));
         Assert.Contains($"worst round\",{worstRecall}\n", Read("summary.csv"));
@@ -40,11 +48,11 @@ public sealed class RunbookRunTests : IDisposable
     [Fact]
     public async Task Burst_counts_errors_without_retrying_and_orders_the_upserts_of_a_key()
     {
-        var run = new RunbookRun
-        {
-            Targets = [new("fake", false, [])], SearchRate = 20, Output = _output.Path, CreateTarget = (_, _, _, _) => new BusyServer(),
-        };
-        Assert.Equal(0, await run.RunAsync([(BuiltInRunbooks.CreateBurst(rows: 31, rate: 200, seconds: 1), s_data)], default));
+        var run = ExactServer.RunOf(() => new BusyServer(), _output.Path);
+        var burst = BuiltInRunbooks.CreateBurst(rows: 31, rate: 200, seconds: 1);
+
+        Assert.Equal(0, await RunbookExperiment.RunAsync(run, [(burst, s_data)], searchRate: 20, default));
+
         Assert.All(
             ["answered searches,37", "rejected searches,1", "failed searches,2", "recall@10 at rest,1"],
             figure => Assert.Contains($"{figure}\n", Read("summary.csv")));
@@ -60,7 +68,7 @@ public sealed class RunbookRunTests : IDisposable
             At(40, "schedule_s", 5, Player.AtRest), At(41, "search_ms", 2, Player.AtRest),
         ];
         Assert.Equal(double.PositiveInfinity, Figure("p99, worst 10 s / at rest"));
-        Assert.DoesNotContain("NaN", FigureSvg.Render(BurstReport.Plot([new("fake", new("", ""), [new(samples)])]), []));
+        Assert.DoesNotContain("NaN", FigureSvg.Render(BurstReport.Plot([new("fake", [new(samples)])]), []));
         samples.AddRange(At(31, "search_ms", 4), At(31, "recall", 0.8));
         Assert.Equal((4, 0.9, 0.8), (Figure("p99, worst 10 s / at rest"), Figure("recall@10, first 10 s"), Figure("recall@10, last 10 s")));
 
@@ -73,7 +81,7 @@ public sealed class RunbookRunTests : IDisposable
     [ConditionalFact<Linux>]
     public async Task Own_server_keeps_every_row_through_a_freeze_and_a_kill_during_writes()
     {
-        var program = new SampleProgram("Freshness", "", (_, _) => []) { Experiments = [], Commands = [new RunbookCommand()] };
+        var program = new SampleProgram("Freshness", "", (_, _) => []) { Experiments = [], Commands = o => [new RunbookCommand(o)] };
         var code = await program.InvokeAsync(
             ["runbook", "expiry", "--window", "320", "--turnovers", "1", "--searches", "10", "--warm-up", "1", "--output", _output.Path]);
         Assert.True(code == 0, Read("run.json"));
@@ -88,11 +96,25 @@ public sealed class RunbookRunTests : IDisposable
     public async Task Server_at_an_address_is_not_killed_and_is_left_empty()
     {
         await using var server = await MiniMilvusServer.StartAsync(TestHost.In(Path.Combine(_output.Path, "db")), CancellationToken.None);
-        var run = new RunbookRun { Targets = [TargetSpec.Parse($"http://{server.GrpcAddress}")], Ef = 64, Output = _output.Path };
+        var run = RunAt(server.GrpcAddress);
         Assert.True(await PlayAsync(run, s_steps[..^1]) == 0, Read("run.json"));
         Assert.Contains("not killed", Read("test.svg"));
         using var client = Server.Connect(server.GrpcAddress);
         Assert.Empty(await client.ListCollectionsAsync());
+    }
+
+    [ConditionalFact<Linux>]
+    public async Task Server_at_an_address_is_crashed_by_the_commands_of_the_user()
+    {
+        await using var server = await MiniMilvusServer.StartAsync(TestHost.In(Path.Combine(_output.Path, "db")), CancellationToken.None);
+        var file = Path.Combine(_output.Path, "calls");
+        var run = RunAt(server.GrpcAddress) with { StopCommand = $"echo stop >> '{file}'", StartCommand = $"echo start >> '{file}'" };
+
+        Assert.True(await PlayAsync(run) == 0, Read("run.json"));
+
+        Assert.Equal(["stop", "start"], await File.ReadAllLinesAsync(file));
+        Assert.DoesNotContain("echo", Read("run.json"));
+        Assert.Equal(3, await PlayAsync(run with { StopCommand = "exit 1" }));
     }
 
     [Fact]
@@ -108,27 +130,33 @@ public sealed class RunbookRunTests : IDisposable
         await Assert.ThrowsAsync<InvalidOperationException>(() => connection.CallForValuesAsync(default, replies: 1));
     }
 
-    private static Task<int> PlayAsync(RunbookRun run, Step[]? steps = null) =>
-        run.RunAsync([(new("test", [.. (steps ?? s_steps).Select((step, i) => step with { Number = i + 1 })]), s_data)], default);
+    private static Task<int> PlayAsync(RunSettings run, Step[]? steps = null) => RunbookExperiment.RunAsync(
+        run, [(new("test", [.. (steps ?? s_steps).Select((step, i) => step with { Number = i + 1 })]), s_data)], searchRate: 0, default);
+
+    private RunSettings RunAt(string address) => new()
+    {
+        Backends = ["running"], Output = _output.Path,
+        Targets = new Dictionary<string, TargetSpec> { ["running"] = TargetSpec.At("running", address) },
+    };
 
     private string Read(string name) => File.ReadAllText(Path.Combine(Directory.GetDirectories(_output.Path, "runbook-*").Single(), name));
 
     /// <summary>Fails its first three searches, and delays the first upsert until the twentieth search.</summary>
-    private sealed class BusyServer() : ExactServer("nothing")
+    private sealed class BusyServer : ExactServer
     {
         private readonly TaskCompletionSource _resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private readonly HashSet<int> _inFlight = [];
+        private readonly HashSet<long> _inFlight = [];
         private int _searches, _writes;
 
-        public override async Task WriteAsync(int[] keys, float[][] vectors, bool mayExist, CancellationToken ct)
+        public override async Task<ulong> WriteAsync(Table table, long[] keys, float[][] vectors, bool mayExist, CancellationToken ct)
         {
             Assert.True(Locked(() => keys.All(_inFlight.Add)));
             await (Interlocked.Increment(ref _writes) == 2 ? _resumed.Task : Task.CompletedTask);
-            await Locked(() => base.WriteAsync(keys, vectors, mayExist, ct));
-            Locked(() => _inFlight.RemoveWhere(key => keys.Contains(key)));
+            await Locked(() => base.WriteAsync(table, keys, vectors, mayExist, ct));
+            return (ulong)Locked(() => _inFlight.RemoveWhere(key => keys.Contains(key)));
         }
 
-        public override Task<IReadOnlyList<long>> SearchAsync(float[] query, CancellationToken ct)
+        public override Task<IReadOnlyList<long>> SearchAsync(Table table, float[] query, SearchOptions options, CancellationToken ct)
         {
             if (++_searches == 20)
             {
@@ -140,7 +168,7 @@ public sealed class RunbookRunTests : IDisposable
                 1 => throw new MilvusException(8, "too busy", isRetriable: true),
                 2 => throw new MilvusException(1, "timed out", isRetriable: true),
                 3 => throw new IOException("connection lost"),
-                _ => Locked(() => base.SearchAsync(query, ct)),
+                _ => Locked(() => base.SearchAsync(table, query, options, ct)),
             };
         }
 
@@ -151,42 +179,5 @@ public sealed class RunbookRunTests : IDisposable
                 return action();
             }
         }
-    }
-
-    /// <summary>Searches exhaustively, and damages one row when it crashes.</summary>
-    private class ExactServer(string damage) : Target
-    {
-        private readonly List<(int Key, float[] Vector)> _rows = [];
-
-        public override Task OpenAsync(CancellationToken ct) => Task.FromResult(Durability = "in memory only");
-
-        public override bool Supports(Operation fault) => true;
-
-        public override Task CrashAsync(CancellationToken ct) => damage switch
-        {
-            "loss" => DeleteAsync([12], ct),
-            "resurrection" => WriteAsync([3], [s_data[3]], mayExist: false, ct),
-            "stale" => WriteAsync([7], [s_data[7]], mayExist: true, ct),
-            "duplicate" => WriteAsync([40], [s_data[40]], mayExist: false, ct),
-            _ => Task.CompletedTask,
-        };
-
-        public override async Task WriteAsync(int[] keys, float[][] vectors, bool mayExist, CancellationToken ct)
-        {
-            await DeleteAsync(mayExist ? keys : [], ct);
-            _rows.AddRange(keys.Zip(vectors));
-        }
-
-        public override Task DeleteAsync(int[] keys, CancellationToken ct) => Task.FromResult(_rows.RemoveAll(r => keys.Contains(r.Key)));
-
-        public override Task<IReadOnlyList<long>> SearchAsync(float[] query, CancellationToken ct) =>
-            Task.FromResult<IReadOnlyList<long>>([.. _rows.OrderBy(row => row.Vector[0]).Take(10).Select(row => (long)row.Key)]);
-
-        public override Task<long> CountAsync(CancellationToken ct) => Task.FromResult((long)_rows.Count);
-
-        public override Task<Dictionary<int, float[]>> ReadAsync(int[] keys, bool withVectors, CancellationToken ct) =>
-            Task.FromResult(_rows.DistinctBy(row => row.Key).ToDictionary(row => row.Key, row => withVectors ? row.Vector : []));
-
-        protected override Task DropAsync(CancellationToken ct) => Task.CompletedTask;
     }
 }

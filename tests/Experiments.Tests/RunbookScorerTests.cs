@@ -1,5 +1,4 @@
 using MiniMilvus.Client;
-using MiniMilvus.Freshness.Runbooks;
 
 namespace MiniMilvus.Experiments.Tests;
 
@@ -55,13 +54,18 @@ public sealed class RunbookScorerTests
 
     private static long[] Ten(int first) => [.. Enumerable.Range(first, 10).Select(key => (long)key)];
 
-    private static (double Recall, bool IsViolation) Score(Write write, long[] hits, VectorSet? data = null)
+    private static (double Recall, bool IsViolation) Score(KeyRange write, long[] hits, VectorSet? data = null)
     {
-        var history = new History();
-        history.Writes.Enqueue(new(10, 50, 10, 0, 1));
-        history.Writes.Enqueue(write);
-        history.Searches.Enqueue(new(1, 0, 10, 10, 11, hits));
-        var score = Assert.Single(Scorer.ScoreAll(history, data ?? s_line, default));
+        var ledger = new Ledger();
+        foreach (var (start, end, row, sent, acknowledged) in new[] { new(10, 50, 10, 0, 1), write })
+        {
+            Array.ForEach(Target.Keys(start, end - start),
+                key => ledger.Begin(key, new(sent) { Acknowledged = acknowledged }, _ => (row + key - start) % 100));
+        }
+
+        var score = Assert.Single(Scorer.ScoreAll(ledger, [new(1, 0, 10, 10, 11, hits)], data ?? s_line, default));
         return (score.Recall, score.Resurrected is not null);
     }
+
+    private sealed record KeyRange(int Start, int End, int? FirstRow, double Sent, double Acknowledged);
 }

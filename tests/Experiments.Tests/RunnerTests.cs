@@ -35,7 +35,7 @@ public sealed class RunnerTests : IDisposable
     [Theory]
     [InlineData(true, "Interrupted")]
     [InlineData(false, "Failed")]
-    public async Task Run_that_ends_early_keeps_only_the_trials_that_finished(bool isCancelled, string expected)
+    public async Task Run_keeps_the_trials_that_finished_and_continues_after_a_failure(bool isCancelled, string expected)
     {
         using var stop = new CancellationTokenSource();
         var log = new RunLog();
@@ -50,7 +50,7 @@ public sealed class RunnerTests : IDisposable
         });
         var runner = new Runner(new() { Repeats = 5, Backends = [Backends.Local] }, [experiment], _folder, log);
         Assert.Equal(expected, (await runner.RunAsync((_, _) => { }, stop.Token)).ToString());
-        Assert.Equal([1, 2], log.Samples.Select(s => s.Repeat));
+        Assert.Equal(isCancelled ? [1, 2] : [1, 2, 4, 5], log.Samples.Select(s => s.Repeat));
     }
 
     [Theory]
@@ -98,7 +98,8 @@ public sealed class RunnerTests : IDisposable
     {
         var options = TestHost.In(Path.Combine(_folder, "data"));
         await using var server = await MiniMilvusServer.StartAsync(options, default);
-        var (run, log) = (new RunSettings { IsQuick = true, Address = server.GrpcAddress }, new RunLog());
+        var targets = new Dictionary<string, TargetSpec> { [Backends.External] = TargetSpec.At("", server.GrpcAddress) };
+        var (run, log) = (new RunSettings { IsQuick = true, Targets = targets }, new RunLog());
         await using var servers = new ServerPool(run, Backends.External, run.Set, _folder, log);
         var example = new BatchSize();
         var trial = new Trial(example, new(Backends.External), 1, run, servers, log);

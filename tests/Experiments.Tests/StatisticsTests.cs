@@ -21,6 +21,10 @@ public sealed class StatisticsTests
     }
 
     [Fact]
+    public void Tail_has_the_range_of_its_repeats() => Assert.Equal(
+        new Estimate(980, 495, 990), Enumerable.Range(1, 500).SelectMany(i => new[] { SampleOf(1, i), SampleOf(2, 2 * i) }).Percentile(99));
+
+    [Fact]
     public void Single_repeat_has_no_interval() =>
         Assert.False(Enumerable.Range(1, 100).Select(value => SampleOf(1, value)).Median()!.Value.HasInterval);
 

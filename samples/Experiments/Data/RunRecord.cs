@@ -12,7 +12,7 @@ internal sealed record RunRecord(string Program, string Commit, DateTimeOffset S
     /// <summary>Lost, duplicated or changed rows and broken consistency guarantees. The report begins with them.</summary>
     public IReadOnlyList<string> Violations { get; init; } = [];
 
-    /// <summary>What limits the results: skipped experiments, unreachable rates, the error that ended a failed run.</summary>
+    /// <summary>What limits the results: skipped experiments, unreachable rates, the errors of failed trials.</summary>
     public IReadOnlyList<string> Notes { get; init; } = [];
 
     /// <summary>For each experiment, the setups on which a warm-up reached its time limit.</summary>
@@ -21,7 +21,13 @@ internal sealed record RunRecord(string Program, string Commit, DateTimeOffset S
     /// <summary>Every server setting before sweeps and the experiments' own changes, with secrets masked.</summary>
     public IReadOnlyDictionary<string, string> ServerSettings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>For each experiment, the server settings that it changed and the values that it used.</summary>
+    /// <summary>The version and configuration of each of <c>--targets</c>.</summary>
+    public IReadOnlyDictionary<string, string> Targets { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>The vectors, the index, and the server settings that the options or the environment changed.</summary>
+    public string Conditions { get; init; } = "";
+
+    /// <summary>For each experiment, its sizes and durations, and the server settings that it changed.</summary>
     public IReadOnlyDictionary<string, string[]> ExperimentSettings { get; init; } = new Dictionary<string, string[]>();
 }
 

@@ -8,7 +8,7 @@ namespace MiniMilvus.Experiments;
 internal sealed record Sample(string Experiment, Setup Setup, int Repeat, string Series, double X, string Metric, double Value);
 
 /// <summary>The server that a sample was measured on.</summary>
-/// <param name="Backend">One of the names in <see cref="Backends"/>.</param>
+/// <param name="Backend">One of the names in <see cref="Backends"/>, or the label of a target.</param>
 /// <param name="Variant">The swept settings, such as <c>Coordinator:PChannels=4</c>, or the run in a comparison; else empty.</param>
 internal sealed record Setup(string Backend, string Variant = "")
 {
@@ -29,6 +29,8 @@ internal static class Backends
     public static readonly string[] All = [Local, Quorum, SimulatedBucket, S3Bucket, External, SimulatedDisk];
 
     public static bool IsBucket(string backend) => backend is SimulatedBucket or S3Bucket;
+
+    public static bool IsOwn(string backend) => backend is Local or Quorum || IsBucket(backend);
 }
 
 internal static class SampleQueries
@@ -39,7 +41,8 @@ internal static class SampleQueries
     /// <summary>Groups in a fixed order, although setups are measured in random order.</summary>
     public static List<IGrouping<Setup, Sample>> BySetup(this IEnumerable<Sample> samples) =>
     [
-        .. samples.GroupBy(s => s.Setup).OrderBy(g => Array.IndexOf(Backends.All, g.Key.Backend))
+        .. samples.GroupBy(s => s.Setup).OrderBy(g => (uint)Array.IndexOf(Backends.All, g.Key.Backend))
+            .ThenBy(g => g.Key.Backend, StringComparer.OrdinalIgnoreCase)
             .ThenBy(g => g.Key.Variant.Length).ThenBy(g => g.Key.Variant, StringComparer.Ordinal),
     ];
 

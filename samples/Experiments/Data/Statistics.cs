@@ -3,7 +3,7 @@ using MathNet.Numerics.Distributions;
 
 namespace MiniMilvus.Experiments;
 
-/// <summary>A value with its 95 % confidence interval. With a single repeat there is no interval.</summary>
+/// <summary>A value with its 95 % confidence interval, or for a tail percentile the range of the repeats. One repeat has none.</summary>
 internal readonly record struct Estimate(double Value, double Low, double High)
 {
     public static implicit operator Estimate(double value) => new(value, double.NaN, double.NaN);
@@ -50,6 +50,13 @@ internal static class Statistics
             var quarters = all.Index().GroupBy(s => 4 * s.Index / all.Count, s => s.Item.Value)
                 .Select(quarter => Rank([.. quarter.Order()], percent)).ToList();
             return (Estimate)value with { Range = (quarters.Min(), quarters.Max()) };
+        }
+
+        // The jackknife's interval of a tail misses the true value far more often than it claims.
+        if (percent > 50)
+        {
+            var repeats = sorted.GroupBy(s => s.Repeat, s => s.Value).Select(repeat => Rank([.. repeat], percent)).ToList();
+            return new(value, repeats.Min(), repeats.Max());
         }
 
         if (value <= 0 || parts.Exists(part => part <= 0))

@@ -13,6 +13,9 @@ internal sealed record Figure(string Name, string Title, string Caption, string 
 
     /// <summary>The numbers behind the plot; the first row is the header.</summary>
     public IReadOnlyList<string[]> Table { get; init; } = [];
+
+    /// <summary>Further tables, which the terminal shows too.</summary>
+    public IReadOnlyList<List<string[]>> Summaries { get; init; } = [];
 }
 
 internal sealed record Panel(string Title, Axis X, Axis Y, IReadOnlyList<Mark> Marks)

@@ -25,7 +25,8 @@ internal static class FigureSvg
         y = Grid(canvas, y, plots, columns);
         string[] own =
         [
-            plots.Exists(p => p.HasIntervals) ? "Error bars are 95 % confidence intervals; an end without a cap lies beyond the axis." : "",
+            !plots.Exists(p => p.HasIntervals) ? ""
+                : "Error bars are 95 % confidence intervals, or for p99 the range of the repeats. An end without a cap is beyond the axis.",
             plots.Exists(p => p.OmitsValues) ? "Values of zero or less cannot be shown on a logarithmic axis and are omitted." : "",
         ];
         y = footnotes.Concat(own).Where(note => note.Length > 0).Aggregate(y, (top, note) =>

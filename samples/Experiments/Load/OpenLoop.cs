@@ -4,7 +4,11 @@ namespace MiniMilvus.Experiments;
 
 /// <param name="WarmUpSeconds">A lead-in that fills the queues and is not reported. It does not replace a <see cref="WarmUp"/>.</param>
 /// <param name="Seconds">The measured period.</param>
-internal sealed record Schedule(double PerSecond, double WarmUpSeconds, double Seconds);
+internal sealed record Schedule(double PerSecond, double WarmUpSeconds, double Seconds)
+{
+    /// <summary>Ends the load early, at the time that it returns, or at once if it fails.</summary>
+    public Task<double>? End { get; init; }
+}
 
 /// <param name="Index">Counts all requests from 0, including those of the warm-up.</param>
 /// <param name="Start">When the request was due. Measure its latency from here.</param>
@@ -18,6 +22,9 @@ internal readonly record struct Response(double Start, double End, bool IsSucces
 /// <param name="Start">When the measured period began.</param>
 internal sealed record LoadResult(Schedule Schedule, double Start, IReadOnlyList<Response> Responses)
 {
+    /// <summary>The requests that the generator sent more than <see cref="OpenLoop.LateSeconds"/> late through its own fault.</summary>
+    public int Late { get; init; }
+
     /// <summary>Successes per second, over the measured period or the time from the first to the last response if that is longer.</summary>
     public double AchievedPerSecond => Responses.Count == 0
         ? 0
@@ -36,6 +43,8 @@ internal sealed class OpenLoop(Clock clock, int seed)
     /// <summary>Bounds memory under overload. A request that waits for a free slot is still timed from when it was due.</summary>
     public const int InFlightMax = 4096;
 
+    public const double LateSeconds = 0.01;
+
     /// <summary>Waking up this late is the timer's error, not the server's, and is not counted.</summary>
     private const double TimerError = 0.002;
 
@@ -52,12 +61,12 @@ internal sealed class OpenLoop(Clock clock, int seed)
         var total = warmUps + (long)Math.Round(schedule.PerSecond * schedule.Seconds);
         var begin = clock.Now;
         var end = begin + schedule.WarmUpSeconds + schedule.Seconds;
-        var (inFlight, hasFailed) = (0, false);
+        var (inFlight, hasFailed, late, blockedUntil) = (0, false, 0, begin);
         await clock.RunAsync(async () =>
         {
             try
             {
-                for (long i = 0; i < total && !IsOverrun(i, total, end) && !Volatile.Read(ref hasFailed); i++)
+                for (long i = 0; i < total && !IsOverrun(i, total, end) && !Volatile.Read(ref hasFailed) && !HasEnded(i); i++)
                 {
                     // A random moment within each slot keeps the requests out of phase with the server's timers.
                     var due = begin + ((i + random.NextDouble()) / schedule.PerSecond);
@@ -65,7 +74,10 @@ internal sealed class OpenLoop(Clock clock, int seed)
                     while (Volatile.Read(ref inFlight) >= InFlightMax)
                     {
                         await clock.SleepUntilAsync(clock.Now + 0.001, ct);
+                        blockedUntil = clock.Now;
                     }
+
+                    late += i >= warmUps && due >= blockedUntil && clock.Now > due + LateSeconds ? 1 : 0;
 
                     ct.ThrowIfCancellationRequested();
 
@@ -79,7 +91,11 @@ internal sealed class OpenLoop(Clock clock, int seed)
                 await Task.WhenAll(pending);
             }
         });
-        return new(schedule, end - schedule.Seconds, [.. responses.OrderBy(r => r.Start)]);
+        var measured = schedule.End is null ? schedule : schedule with { Seconds = responses.Count / schedule.PerSecond };
+        return new(measured, end - schedule.Seconds, [.. responses.OrderBy(r => r.Start)]) { Late = late };
+
+        bool HasEnded(long sent) =>
+            schedule.End is { IsCompleted: true } at && (!at.IsCompletedSuccessfully || begin + (sent / schedule.PerSecond) > at.Result);
 
         bool IsOverrun(long sent, long planned, double time) => planned - sent > InFlightMax && clock.Now >= time + Overrun;
 

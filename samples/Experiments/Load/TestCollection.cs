@@ -1,45 +1,63 @@
+using System.Collections.Concurrent;
+using System.Numerics.Tensors;
 using MiniMilvus.Client;
 
 namespace MiniMilvus.Experiments;
 
-/// <summary>What reading all rows found. Unacknowledged rows may be present; nothing may be missing, duplicated or changed.</summary>
-internal sealed record RowCheck(long Acknowledged, long Found, long Missing, long Duplicated, long Changed, long Unacknowledged)
+/// <summary>What reading all rows found. A write that was not acknowledged may have taken effect or not.</summary>
+/// <param name="Changed">Rows with an obsolete or unknown vector.</param>
+internal sealed record RowCheck(
+    long Acknowledged, long Found, long Missing, long Duplicated, long Changed, long Unacknowledged, long Resurrected = 0,
+    long? FirstWrongKey = null)
 {
-    public bool IsCorrect => Missing == 0 && Duplicated == 0 && Changed == 0;
+    public bool IsCorrect => Missing == 0 && Duplicated == 0 && Changed == 0 && Resurrected == 0;
 
     public override string ToString() =>
-        $"of {Acknowledged:N0} acknowledged rows, {Missing:N0} are missing, {Duplicated:N0} duplicated and {Changed:N0} changed";
+        $"of {Acknowledged:N0} acknowledged rows, {Missing:N0} are missing, {Duplicated:N0} duplicated and {Changed:N0} changed"
+        + (Resurrected > 0 ? $"; {Resurrected:N0} deleted rows are present" : "")
+        + (FirstWrongKey is null ? "" : $"; the first wrong key is {FirstWrongKey}");
 }
 
-/// <summary>A collection of synthetic vectors with keys from 0. It remembers which rows the server has acknowledged.</summary>
-internal sealed class TestCollection(Server server, SyntheticVectors vectors, string name) : IAsyncDisposable
+/// <summary>A collection on any target, with keys from 0. A row's vector follows from its key and version in the ledger.</summary>
+internal sealed class TestCollection(Target target, IVectors vectors) : IAsyncDisposable
 {
-    private const int PageRows = 5_000;
-    private readonly HashSet<long> _acknowledged = [];
+    private const int PageFloats = 640_000, KeyBits = 26;
+
     private long _nextKey;
+    private int _indexMisses;
 
-    public SyntheticVectors Vectors => vectors;
+    public Target Target => target;
 
-    /// <summary>The collection on the connection that writes.</summary>
-    public MilvusCollection Writer => server.Writer.GetCollection(name);
+    public IVectors Vectors => vectors;
 
-    /// <summary>The collection on a second connection.</summary>
-    public MilvusCollection Reader => server.Reader.GetCollection(name);
+    public Table Table { get; } = new(vectors.Of(0).Length, vectors.Metric, target.Run.Index);
 
-    /// <summary>Creates, indexes and loads a collection under a new name, and inserts <paramref name="rows"/> rows.</summary>
-    public static async Task<TestCollection> CreateAsync(Server server, int seed, int rows, CancellationToken ct)
+    public Ledger Ledger { get; } = new();
+
+    /// <summary>The searches that <see cref="Scorer"/> judges.</summary>
+    public ConcurrentQueue<Search> Searches { get; } = new();
+
+    /// <summary>Sends a write. Its argument is told whether an earlier attempt may have taken effect.</summary>
+    public Func<Func<bool, Task>, Task> Retry { get; set; } = send => send(false);
+
+    /// <summary>How often <see cref="FindsAsync"/> needed the lookup.</summary>
+    public int IndexMisses => _indexMisses;
+
+    /// <summary>The collection on the connection that writes. Like <see cref="Reader"/>, it needs a <see cref="Server"/>.</summary>
+    public MilvusCollection Writer => ((Server)target).Writer.GetCollection(Table.Name);
+
+    public MilvusCollection Reader => ((Server)target).Reader.GetCollection(Table.Name);
+
+    private int PageRows => Math.Min(5_000, PageFloats / Table.Dimension);
+
+    /// <summary>Creates a collection with the run's vectors and index, and inserts <paramref name="rows"/> rows.</summary>
+    public static async Task<TestCollection> CreateAsync(Target server, int seed, int rows, CancellationToken ct, IVectors? vectors = null)
     {
-        var collection = new TestCollection(server, new SyntheticVectors(seed), $"experiment_{Guid.NewGuid():N}");
+        var collection = new TestCollection(server, vectors ?? server.Run.VectorsOf(seed));
         try
         {
-            var created = await server.Writer.CreateCollectionAsync(
-                collection.Writer.Name,
-                [FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.CreateFloatVector("vector", SyntheticVectors.Dimension)],
-                cancellationToken: ct);
-            await created.CreateIndexAsync("vector", IndexType.Hnsw, SimilarityMetricType.L2, cancellationToken: ct);
-            await created.LoadAsync(cancellationToken: ct);
-            await created.WaitForCollectionLoadAsync(TimeSpan.FromMilliseconds(5), TimeSpan.FromMinutes(1), cancellationToken: ct);
-            await Task.WhenAll(Enumerable.Range(0, rows).Chunk(PageRows).Select(page => collection.InsertAsync(page.Length, ct)));
+            await server.CreateAsync(collection.Table, ct);
+            await Target.InBatchesAsync(0, rows, collection.PageRows, inFlight: 4, page => collection.InsertAsync(page.Length, ct));
             return collection;
         }
         catch
@@ -49,77 +67,117 @@ internal sealed class TestCollection(Server server, SyntheticVectors vectors, st
         }
     }
 
+    /// <inheritdoc cref="Target.LoadAsync"/>
+    public async Task LoadAsync(int rows, CancellationToken ct)
+    {
+        var write = new Write(Clock.Real.Now);
+        Array.ForEach(Target.Keys(0, _nextKey = rows), key => Ledger.Begin(key, write, _ => key));
+        await target.LoadAsync(Table, rows, key => vectors.Of(key), ct);
+        write.Acknowledged = Clock.Real.Now;
+    }
+
     /// <summary>Inserts rows with the next keys. Returns the first key and the timestamp of the write.</summary>
     public async Task<(long Key, ulong Timestamp)> InsertAsync(int count, CancellationToken ct)
     {
         var first = Interlocked.Add(ref _nextKey, count) - count;
-        var result = await Writer.InsertAsync(Columns(first, count), cancellationToken: ct);
-        lock (_acknowledged)
-        {
-            _acknowledged.UnionWith(Keys(first, count));
-        }
-
-        return (first, result.Timestamp);
+        return (first, await UpsertAsync(first, count, ct));
     }
 
-    /// <summary>Writes existing rows again, which loads the log without changing the size of the collection.</summary>
-    public Task UpsertAsync(long first, int count, CancellationToken ct) =>
-        Writer.UpsertAsync(Columns(first, count), cancellationToken: ct);
+    /// <summary>Gives rows their next vectors.</summary>
+    public Task<ulong> UpsertAsync(long first, int count, CancellationToken ct) =>
+        WriteAsync(Target.Keys(first, count), (i, version) => first + i + ((version - 1L) << KeyBits), ct);
 
-    /// <summary>Searches for one row on the second connection. A filter on its key keeps an approximate index from missing it.</summary>
-    /// <param name="writtenAt">For Session: the timestamp of the write, which extends the writer's session to the reader.</param>
+    public Task<ulong> DeleteAsync(long[] keys, CancellationToken ct) => WriteAsync(keys, (_, _) => null, ct);
+
+    /// <param name="rowOf">Chooses a vector, from the position of a key and its new version. Null for a delete.</param>
+    public async Task<ulong> WriteAsync(long[] keys, Func<int, int, long?> rowOf, CancellationToken ct)
+    {
+        var (write, timestamp) = (new Write(Clock.Real.Now), 0UL);
+        var versions = keys.Select((key, i) => Ledger.Begin(key, write, version => rowOf(i, version))).ToArray();
+        await Retry(async isRetry => timestamp = await (versions[0].Row is null
+            ? target.DeleteAsync(Table, keys, ct)
+            : target.WriteAsync(Table, keys, Array.ConvertAll(versions, v => vectors.Of(v.Row!.Value)),
+                mayExist: isRetry || versions.Any(v => v.Previous is not null), ct)));
+        write.Acknowledged = Clock.Real.Now;
+        return timestamp;
+    }
+
+    /// <summary>An ordinary search for the last vector that a key had.</summary>
+    public Task<IReadOnlyList<long>> SearchNearAsync(long key, ConsistencyLevel level, ulong writtenAt, CancellationToken ct)
+    {
+        var version = Ledger.Latest.GetValueOrDefault(key);
+        var query = vectors.Of(version?.Row ?? version?.Previous?.Row ?? key);
+        return target.SearchAsync(Table, query, new(Table.Index.Ef, Level: level, WrittenAt: writtenAt), ct);
+    }
+
+    /// <summary>Searches for one row. An approximate index may miss it, so at a level that waits, a lookup has the last word.</summary>
     public async Task<bool> FindsAsync(long key, ConsistencyLevel level, ulong writtenAt, CancellationToken ct)
     {
-        var parameters = new SearchParameters
+        var hits = await SearchNearAsync(key, level, writtenAt, ct);
+        if (hits.Contains(key) || level is not (ConsistencyLevel.Strong or ConsistencyLevel.Session) || (hits is [] && !target.MayLag))
         {
-            Expression = $"id == {key}",
-            ConsistencyLevel = level,
-            GuaranteeTimestamp = level == ConsistencyLevel.Session ? writtenAt : null,
-        };
-        return (await SearchAsync(vectors.Of(key), 1, parameters, ct)).Contains(key);
+            return hits.Contains(key);
+        }
+
+        Interlocked.Increment(ref _indexMisses);
+        return await HoldsAsync(key, ct);
     }
+
+    /// <summary>Whether a lookup returns a current version of the row.</summary>
+    public async Task<bool> HoldsAsync(long key, CancellationToken ct) => Clock.Real.Now is var sent
+        && (await target.ReadAsync(Table, [key], withVectors: true, ct)).TryGetValue(key, out var vector) && IsCurrent(key, vector, sent);
 
     public async Task<IReadOnlyList<long>> SearchAsync(
         ReadOnlyMemory<float> query, int limit, SearchParameters parameters, CancellationToken ct) =>
-        (await Reader.SearchAsync("vector", [query], SimilarityMetricType.L2, limit, parameters, ct)).Ids.LongIds ?? [];
+        (await Reader.SearchAsync("vector", [query], Table.Metric, limit, parameters, ct)).Ids.LongIds ?? [];
 
-    /// <summary>Reads every row and compares it with what was acknowledged. No write may be in progress.</summary>
+    /// <summary>Runs one of the queries, and adds it to <see cref="Searches"/>.</summary>
+    public async Task<bool> SearchAsync(int step, int query, double due, CancellationToken ct, SearchOptions? options = null)
+    {
+        var sent = Clock.Real.Now;
+        var keys = await target.SearchAsync(Table, vectors.Query(query), options ?? new(Table.Index.Ef), ct);
+        Searches.Enqueue(new(step, query, due, sent, Clock.Real.Now, keys));
+        return true;
+    }
+
+    /// <summary>Reads every row and compares it with the ledger. No write may be in progress.</summary>
     public async Task<RowCheck> CheckAsync(CancellationToken ct)
     {
-        var found = new HashSet<long>();
-        var changed = 0;
-        for (long from = 0; from < _nextKey; from += PageRows)
+        const double After = double.MaxValue;
+        long acknowledged = 0, found = 0, missing = 0, changed = 0, resurrected = 0;
+        long? first = null;
+        foreach (var page in Target.Keys(0, Ledger.Latest.Keys.DefaultIfEmpty(-1).Max() + 1).Chunk(PageRows))
         {
-            var parameters = new QueryParameters { OutputFields = { "id", "vector" }, ConsistencyLevel = ConsistencyLevel.Strong };
-            var page = await Reader.QueryAsync($"id >= {from} and id < {from + PageRows}", parameters, ct);
-            foreach (var (row, key) in page.Column<long>("id").Data.Index())
+            var rows = await target.ReadAsync(Table, page, page.Any(key => Ledger.Latest.GetValueOrDefault(key)?.Number > 1), ct);
+            foreach (var key in page)
             {
-                found.Add(key);
-                changed += page.OfType<FloatVectorFieldData>().Single()[row].Span.SequenceEqual(vectors.Of(key)) ? 0 : 1;
+                var (visible, vector) = (Ledger.Visible(key, After).ToList(), rows.GetValueOrDefault(key));
+                var (isRequired, isForbidden) = (!visible.Contains(null), visible.TrueForAll(row => row is null));
+                acknowledged += isRequired ? 1 : 0;
+                missing += isRequired && vector is null ? 1 : 0;
+                resurrected += isForbidden && vector is not null ? 1 : 0;
+                changed += !isForbidden && vector is [_, ..] && !IsCurrent(key, vector, After) ? 1 : 0;
+                first ??= missing + resurrected + changed > 0 ? key : null;
             }
+
+            found += rows.Count;
         }
 
-        // A query returns each key once, however many rows have it. Only the count reveals duplicates.
-        var rows = await Reader.CountAsync(consistencyLevel: ConsistencyLevel.Strong, cancellationToken: ct);
-        var missing = _acknowledged.Count(key => !found.Contains(key));
-        return new(_acknowledged.Count, found.Count, missing, rows - found.Count, changed, found.Count - _acknowledged.Count + missing);
+        // A lookup returns each key once, however many rows have it. Only the count reveals duplicates.
+        var duplicated = await target.CountAsync(Table, ct) - found;
+        return new(acknowledged, found, missing, duplicated, changed, found - resurrected - acknowledged + missing, resurrected, first);
     }
 
     /// <summary>Drops the collection, also after Ctrl-C: the server may be someone else's.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (server.IsRunning)
+        if (target.IsRunning)
         {
             using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-            await Writer.DropAsync(timeout.Token);
+            await target.DropAsync(Table, timeout.Token);
         }
     }
 
-    private static IEnumerable<long> Keys(long first, int count) => Enumerable.Range(0, count).Select(i => first + i);
-
-    private FieldData[] Columns(long first, int count) =>
-    [
-        FieldData.Create("id", Keys(first, count).ToArray()),
-        FieldData.CreateFloatVector("vector", vectors.Of(first, count), SyntheticVectors.Dimension),
-    ];
+    private bool IsCurrent(long key, float[] vector, double sent) => Ledger.Visible(key, sent).OfType<long>()
+        .Any(row => TensorPrimitives.Distance(vector, vectors.Of(row)) <= target.VectorError * TensorPrimitives.Norm(vector));
 }

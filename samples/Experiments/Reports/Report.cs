@@ -23,14 +23,14 @@ internal static class Report
             + "one setup.",
         "Error bars and numbers in brackets are 95 % confidence intervals. Unless a caption says otherwise, they come from the variation "
             + "between repeats (a jackknife that leaves out one repeat at a time), so a single repeat has none. A percentile is shown only "
-            + "with at least five samples on either side: 10 samples for the median, 500 for p99.",
+            + "with at least five samples on either side: 10 samples for the median, 500 for p99. A p99 has the range of its repeats.",
     ];
 
     private static readonly string[][] Columns =
     [
         ["column", "meaning"],
         ["experiment", "the experiment's name, as in --only"],
-        ["backend", "where the log was stored"],
+        ["backend", "where the log was stored, or the target"],
         ["variant", "the swept server settings; empty without --sweep"],
         ["repeat", "the repeat, from 1"],
         ["series", "a categorical condition; may be empty"],
@@ -61,7 +61,7 @@ internal static class Report
             Html.Element("p", "Each row is one measurement. Text that starts with =, +, -, @ or an apostrophe is preceded by an "
                 + "apostrophe, so that spreadsheets do not evaluate it."),
             Html.Table(Columns),
-            .. experiments.Select(e => Html.Element("h3", e.Name)
+            .. experiments.DistinctBy(e => e.GetType()).Select(e => Html.Element("h3", e.Name)
                 + Html.Table([["column or metric", "meaning"], .. e.Columns.Select(c => new[] { c.Name, c.Meaning })])),
             Html.Element("h2", "Machine and settings"),
             Html.Table([["property", "value"], .. Properties(record).Select(p => new[] { p.Key, p.Value })]),
@@ -87,7 +87,8 @@ internal static class Report
                     var svg = FigureSvg.Render(figure, Footnotes(own, runs));
                     File.WriteAllText(Path.Combine(folder, $"{figure.Name}.svg"), svg);
                     plots.Add((figure, $"<figure>\n{svg}<figcaption>{Html.Element("p", figure.Finding, "finding")}"
-                        + $"{Html.Element("p", figure.Caption, "soft")}</figcaption></figure>\n{Html.Table(figure.Table)}"));
+                        + $"{Html.Element("p", figure.Caption, "soft")}</figcaption></figure>\n{Html.Table(figure.Table)}"
+                        + string.Concat(figure.Summaries.Select(Html.Table))));
                 }
             }
             catch (Exception e) when (e is not IOException)
@@ -115,6 +116,7 @@ internal static class Report
             ("experiments", string.Join(", ", run.Experiments)), ("backends", string.Join(", ", run.Backends)),
             ("warm-up limit (s)", run.WarmUpSecondsMax), ("address", run.Address), ("S3 endpoint", run.S3), ("native server", run.Native),
             ("simulated bucket latency (ms)", run.Backends.Contains(Backends.SimulatedBucket) ? run.BucketLatencyMs : null),
+            ("arguments", run.Arguments), ("conditions", record.Conditions),
             .. run.Set.Select(s => ($"--set {s.Key}", s.Value)),
             .. run.Sweep.Select(s => ($"--sweep {s.Key}", string.Join(", ", s.Value))),
             .. run.Options.Select(s => (s.Key, string.Join(", ", s.Value))),
@@ -137,6 +139,23 @@ internal static class Report
 
     private static IEnumerable<string> Footnotes(List<Sample> samples, RunRecord[] runs)
     {
+        var repeats = samples.Max(s => s.Repeat);
+        foreach (var conditions in runs.Select(run => string.Join("; ",
+        [
+            $"{repeats} {(repeats == 1 ? "repeat" : "repeats")} on {run.Machine.Cores} cores", run.Conditions,
+            .. run.ExperimentSettings.GetValueOrDefault(samples[0].Experiment, []).Select(setting => setting.Split('=', 2))
+                .GroupBy(pair => pair[0], (name, pairs) => $"{name}={string.Join(',', pairs.Select(pair => pair[^1]))}"),
+        ])).Distinct())
+        {
+            yield return $"{conditions}.";
+        }
+
+        var measured = samples.Select(s => s.Setup.Backend).ToHashSet();
+        foreach (var (label, description) in runs.SelectMany(run => run.Targets).Distinct().Where(target => measured.Contains(target.Key)))
+        {
+            yield return $"{label}: {description}.";
+        }
+
         if (runs.SelectMany(run => run.UnstableSetups.GetValueOrDefault(samples[0].Experiment, [])).Distinct().ToList() is [_, ..] unstable)
         {
             yield return $"The warm-up did not stabilize on {string.Join("; ", unstable)}, so the results may include startup costs.";

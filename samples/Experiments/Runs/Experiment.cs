@@ -7,6 +7,16 @@ namespace MiniMilvus.Experiments;
 /// <param name="order">Its place in the run and in the report.</param>
 internal abstract class Experiment(string name, int order)
 {
+    public const string RowsOption = "--rows", SecondsOption = "--seconds";
+
+    /// <summary>The options that every <see cref="TestCollection"/> and its server apply.</summary>
+    public static readonly string[] Common = ["--vectors", "--text", "--metric", "--index", "--ef", "--set", "--sweep", "--native"];
+
+    /// <summary>The same, for an experiment that also calls <see cref="Trial.Rows"/> and <see cref="Trial.Seconds"/>.</summary>
+    public static readonly string[] Sized = [.. Common, RowsOption, SecondsOption];
+
+    public static readonly string[] CrashOptions = ["--stop-command", "--start-command"];
+
     public string Name => name;
 
     public int Order => order;
@@ -20,8 +30,25 @@ internal abstract class Experiment(string name, int order)
     /// <summary>Whether X is the time within a trial and not a condition. A comparison then pools the samples of all X.</summary>
     public virtual bool IsTimeline => false;
 
-    /// <summary>Which of the run's backends to measure. By default, all that the run starts itself.</summary>
-    public virtual IEnumerable<string> Select(IReadOnlyList<string> backends) => backends.Where(b => b != Backends.External);
+    /// <summary>Which of the run's backends to measure. By default, those that are an <see cref="OwnServer"/>.</summary>
+    public virtual IEnumerable<string> Select(IReadOnlyList<string> backends) => backends.Where(Backends.IsOwn);
+
+    /// <summary>The options that it applies. A run rejects one that none of its experiments applies. Null accepts all.</summary>
+    public virtual IReadOnlyList<string>? Options => null;
+
+    /// <summary>The server settings that it varies or relies on, and which therefore cannot be set.</summary>
+    public virtual IEnumerable<string> FixedSettings => [];
+
+    /// <summary>Whether it skips servers that cannot be killed.</summary>
+    public virtual bool NeedsCrash => false;
+
+    /// <summary>The <c>--targets</c> to add if no option names a server.</summary>
+    public virtual string? DefaultTargets => null;
+
+    /// <summary>The <c>--vectors</c> to use if no option names any.</summary>
+    public virtual Task<string?> FindVectorsAsync(RunSettings run, CancellationToken ct) => Task.FromResult<string?>(null);
+
+    public IEnumerable<string> BackendsOf(RunSettings run) => Select(run.Backends).Where(b => !NeedsCrash || run.CanCrash(b));
 
     /// <summary>How many of the run's repeats to take part in.</summary>
     public virtual int Repeats(RunSettings run) => run.Repeats;

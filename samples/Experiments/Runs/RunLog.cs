@@ -1,6 +1,6 @@
 namespace MiniMilvus.Experiments;
 
-/// <summary>Collects what a run produces. Thread-safe, except for <see cref="Samples"/>.</summary>
+/// <summary>Collects what a run produces. Thread-safe, except for <see cref="Samples"/> and <see cref="Targets"/>.</summary>
 internal sealed class RunLog
 {
     private const int ViolationsMax = 100;
@@ -11,6 +11,8 @@ internal sealed class RunLog
     private readonly HashSet<(string Experiment, string Setup)> _unstable = [];
 
     public List<Sample> Samples { get; } = [];
+
+    public Dictionary<string, string> Targets { get; } = [];
 
     public void Violation(string text)
     {
@@ -57,6 +59,7 @@ internal sealed class RunLog
             return record with
             {
                 Violations = [.. _violations],
+                Targets = Targets,
                 Notes = [.. _notes.Select(note => $"{note.Key}: {note.Value}")],
                 UnstableSetups = _unstable.GroupBy(u => u.Experiment, u => u.Setup).ToDictionary(g => g.Key, g => g.ToArray()),
                 ExperimentSettings = _changed.Where(c => c.Value.Count > 0).ToDictionary(c => c.Key, c => c.Value.ToArray()),

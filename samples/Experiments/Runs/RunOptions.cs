@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Globalization;
 using MiniMilvus.Core.Errors;
 
@@ -20,20 +21,18 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
     private const int RepeatsMax = 100;
     private const int VariantsMax = 32;
 
+    /// <summary>Vectors that are read beyond a collection's size, for its inserts.</summary>
+    private const int SpareRows = 100_000;
+
     private readonly Option<bool> _quick = new("--quick") { Description = "Shorter trials, and 1 or 2 repeats instead of 5" };
     private readonly Option<string> _only = Text(
         "--only", "NAMES", $"The experiments to run: {string.Join(", ", experiments.Select(e => e.Name))}");
     private readonly Dictionary<string, Option<bool>> _onRequest = experiments.Where(e => e.OptionHelp is not null)
         .ToDictionary(e => e.Name, e => new Option<bool>($"--{e.Name}") { Description = e.OptionHelp });
-    private readonly Option<string> _backends = Text("--backends", "NAMES", "Where the log is stored (default local,bucket,quorum)");
-    private readonly Option<string> _s3 = Text("--s3", "URL", "Use this S3 endpoint for the bucket instead of simulating one");
-    private readonly Option<string> _latency = Text("--bucket-latency", "MS", "Median latency of the simulated bucket (default 30)");
-    private readonly Option<string> _address = Text(
-        "--address", "HOST:PORT", "Measure a running Milvus or MiniMilvus server; MILVUS_TOKEN holds user:password");
-    private readonly Option<string> _native = Text(
-        "--native", "FILE", "Measure the server built by: dotnet publish samples/Experiments -p:Native=true");
+    private readonly TargetOptions _targets = new();
     private readonly Option<string> _repeats = Text("--repeats", "N", "How often each trial runs");
-    private readonly Option<string> _warmUp = Text("--warm-up", "S", "The limit of each warm-up in seconds (default 40; with --quick 2)");
+    private readonly Option<string> _warmUp = Text(
+        "--warm-up", "S", "The limit of each warm-up in seconds (default 40, runbooks 30, --quick 2)");
     private readonly Option<string> _seed = Text("--seed", "N", "Determines the data, the schedules and the order of trials (default 1)");
     private readonly Option<string[]> _set = new("--set") { HelpName = "NAME=VALUE", Description = "A server setting; repeatable" };
     private readonly Option<string[]> _sweep = new("--sweep")
@@ -42,86 +41,102 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
         Description = "Measure each value of a server setting; repeatable",
     };
 
-    public IEnumerable<Option> All =>
-        [_quick, _only, .. _onRequest.Values, _backends, _s3, _latency, _address, _native, _set, _sweep, _repeats, _warmUp, _seed, .. own];
+    public Option<string> Rows { get; } = Text(Experiment.RowsOption, "N", "The size of a collection; replay and lost-machine take a list");
+
+    public Option<string> Seconds { get; } = Text(Experiment.SecondsOption, "S", "The duration of each measured load");
+
+    public DataOptions Data { get; } = new();
+
+    /// <summary>The options that a subcommand can take too, before or after its name.</summary>
+    public IEnumerable<Option> Shared => [.. _targets.All, .. Data.All, Rows, Seconds, _set, _sweep, _repeats, _warmUp, _seed];
+
+    public IEnumerable<Option> All => [_quick, _only, .. _onRequest.Values, .. Shared, .. own];
+
+    public static IEnumerable<OptionResult> Given(ParseResult parsed) =>
+        parsed.RootCommandResult.Children.Union(parsed.CommandResult.Children).OfType<OptionResult>().Where(result => !result.Implicit);
 
     public static Option<string> Text(string name, string value, string description) =>
         new(name) { HelpName = value, Description = description };
 
     /// <exception cref="MiniMilvusException">An option is invalid.</exception>
-    public RunSettings Read(ParseResult parsed)
+    public async Task<RunSettings> ReadAsync(ParseResult parsed, Action<RunSettings> validate, CancellationToken ct)
     {
-        var isQuick = parsed.GetValue(_quick);
-        var run = new RunSettings
+        var (isQuick, names) = (parsed.GetValue(_quick), ReadExperiments(parsed));
+        var selected = experiments.Where(e => names.Contains(e.Name)).ToList();
+        var run = await ReadSharedAsync(
+            parsed, new() { IsQuick = isQuick, Repeats = isQuick ? 2 : 5, WarmUpSecondsMax = isQuick ? 2 : 40, Experiments = names },
+            ("local,bucket,quorum", selected.Max(e => e.DefaultTargets)));
+        var used = selected.SelectMany(e => e.BackendsOf(run)).ToList();
+        var unused = used.Count == 0 ? run.Backends : [.. run.Targets.Keys.Except(used)];
+        Require(unused.Count == 0, $"none of the experiments ({string.Join(", ", names)}) can run on {string.Join(" or ", unused)}"
+            + (selected.Exists(e => e.NeedsCrash) ? "; a crash needs a durable server, and at an address --stop-command" : ""));
+        validate(run);
+        var ignored = selected.Where(e => e.BackendsOf(run).Any()).Select(e => IgnoredBy(e, run)).Aggregate(Enumerable.Intersect).ToList();
+        Require(ignored.Count == 0, $"{ignored.FirstOrDefault()} does not apply to {string.Join(", ", names)}");
+
+        var hasFile = run.Given.Intersect(["--vectors", "--text"]).Any();
+        var file = hasFile ? null : (await Task.WhenAll(selected.Select(e => e.FindVectorsAsync(run, ct)))).Max();
+        var rows = (run.Options.GetValueOrDefault(Experiment.RowsOption)?.Max() ?? SpareRows) + SpareRows;
+        return hasFile || file is not null || run.Given.Intersect(["--metric", "--queries"]).Any()
+            || run.Targets.Any(t => !t.Value.IsMilvus)
+            ? run with { Data = await Data.ReadAsync(parsed, run, rows, new(rows), ct, file) }
+            : run;
+    }
+
+    /// <inheritdoc cref="TargetOptions.ReadAsync"/>
+    public Task<RunSettings> ReadSharedAsync(ParseResult parsed, RunSettings run, (string?, string?) defaults)
+    {
+        run = run with
         {
-            IsQuick = isQuick,
-            Seed = Number(parsed, _seed, 0, int.MaxValue) ?? 1,
-            Repeats = Number(parsed, _repeats, 1, RepeatsMax) ?? (isQuick ? 2 : 5),
-            WarmUpSecondsMax = Number(parsed, _warmUp, 0, 3600) ?? (isQuick ? 2 : 40),
-            Experiments = ReadExperiments(parsed),
-            Backends = ReadBackends(parsed),
-            Address = parsed.GetValue(_address),
-            Native = parsed.GetValue(_native),
-            S3 = parsed.GetValue(_s3),
-            BucketLatencyMs = Number(parsed, _latency, 0, 1000) ?? new RunSettings().BucketLatencyMs,
+            Seed = Number(parsed, _seed, 0, int.MaxValue) ?? run.Seed,
+            Repeats = Number(parsed, _repeats, 1, RepeatsMax) ?? run.Repeats,
+            WarmUpSecondsMax = Number(parsed, _warmUp, 0, 3600) ?? run.WarmUpSecondsMax,
+            Output = parsed.GetRequiredValue<string>("--output"),
+            Index = Data.ReadIndex(parsed),
+            Given = [.. Given(parsed).Select(result => result.Option.Name)],
             Set = Assignments(parsed, _set),
             Sweep = Assignments(parsed, _sweep).ToDictionary(s => s.Key, s => s.Value.Split(',').Distinct().ToArray()),
             Names = own.OfType<NamesOption>().Where(option => parsed.GetValue(option) is not null)
-                .ToDictionary(option => option.Name, option => Names(parsed, option, option.Known)),
-            Options = own.Where(option => option is not NamesOption && parsed.GetValue(option) is not null).ToDictionary(
+                .ToDictionary(option => option.Name, option => Names(option, parsed.GetValue(option)!, option.Known)),
+            Options = own.Concat([Rows, Seconds]).Where(o => o is not NamesOption && parsed.GetValue(o) is not null).ToDictionary(
                 option => option.Name,
                 option => parsed.GetValue(option)!.Split(',').Select(text => Number(option, text, 0, int.MaxValue)).ToArray()),
         };
-        Require(run.Native is null || run.Address is null, "--native cannot be combined with --address");
-        Require(run.Native is null || File.Exists(run.Native), $"--native: there is no file '{run.Native}'");
-        Require(run.Address is null || run.Set.Count + run.Sweep.Count == 0, "--set and --sweep cannot change the server at --address");
+        _ = Number(parsed, Seconds, 1, 86_400);
         Require(run.Sweep.Values.Aggregate(1.0, (n, values) => n * values.Length) <= VariantsMax,
             $"--sweep: expected at most {VariantsMax} combinations");
         Require(!run.Sweep.Keys.Any(name => name.Contains("Secret", StringComparison.Ordinal)
             || name.Contains("Password", StringComparison.Ordinal)), "--sweep: the values of a secret would appear in the report");
         ServerSettings.Variants(run).ForEach(variant => ServerSettings.Parse(variant.Settings));
-        Require(experiments.Any(e => run.Experiments.Contains(e.Name) && e.Select(run.Backends).Any()),
-            $"none of the experiments ({string.Join(", ", run.Experiments)}) can run on {string.Join(" or ", run.Backends)}");
-        return run;
+
+        // Settings and commands may hold secrets. The report lists the settings, masked.
+        var hidden = Given(parsed).Where(r => r.Option == _set || Experiment.CrashOptions.Contains(r.Option.Name))
+            .SelectMany(r => r.Tokens);
+        var arguments = string.Join(' ', parsed.Tokens.Select(token => hidden.Contains(token) ? "…" : token.Value));
+        return _targets.ReadAsync(parsed, run with { Arguments = arguments }, defaults);
     }
+
+    /// <summary>The given options and settings that an experiment does not apply.</summary>
+    public IEnumerable<string> IgnoredBy(Experiment experiment, RunSettings run) => run.Given
+        .Intersect([.. Experiment.Sized, .. Experiment.CrashOptions, "--queries", .. own.Select(option => option.Name)])
+        .Except(experiment.Options ?? run.Given).Concat(run.Set.Keys.Concat(run.Sweep.Keys).Intersect(experiment.FixedSettings));
 
     private string[] ReadExperiments(ParseResult parsed)
     {
         string[] known = [.. experiments.Select(e => e.Name)];
         string[] requested = [.. _onRequest.Keys.Where(name => parsed.GetValue(_onRequest[name]))];
-        return parsed.GetValue(_only) is not null ? [.. Names(parsed, _only, known).Union(requested)]
+        return parsed.GetValue(_only) is { } only ? [.. Names(_only, only, known).Union(requested)]
             : requested.Length > 0 ? requested
             : [.. known.Except(_onRequest.Keys)];
     }
-
-    private string[] ReadBackends(ParseResult parsed)
-    {
-        var s3 = parsed.GetValue(_s3);
-        if (parsed.GetValue(_address) is { } address)
-        {
-            Require(parsed.GetValue(_backends) is null && s3 is null, "--address cannot be combined with --backends or --s3");
-            Require(IsEndpoint(address.Contains("://", StringComparison.Ordinal) ? address : $"http://{address}"),
-                "--address: expected HOST:PORT, optionally with http:// or https://");
-            return [Backends.External];
-        }
-
-        var names = Names(parsed, _backends, ["local", "bucket", "quorum"]);
-        Require(s3 is null || IsEndpoint(s3), "--s3: expected http://HOST:PORT or https://HOST:PORT");
-        Require(s3 is null || names.Contains("bucket"), "--s3: expected bucket among the --backends");
-        return [.. names.Select(name => name != "bucket" ? name : s3 is null ? Backends.SimulatedBucket : Backends.S3Bucket)];
-    }
-
-    /// <summary>Credentials in a URL are rejected because run.json would record them.</summary>
-    private static bool IsEndpoint(string text) =>
-        Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri is { Scheme: "http" or "https", UserInfo: "" };
 
     private static Dictionary<string, string> Assignments(ParseResult parsed, Option<string[]> option) =>
         (parsed.GetValue(option) ?? []).Select(text => ServerSettings.Split(option.Name, text))
             .GroupBy(s => s.Name).ToDictionary(g => g.Key, g => g.Last().Value);
 
-    private static string[] Names(ParseResult parsed, Option<string> option, string[] known)
+    public static string[] Names(Option option, string text, string[] known)
     {
-        var names = parsed.GetValue(option)?.Split(',', StringSplitOptions.TrimEntries).Distinct().ToArray() ?? known;
+        var names = text.Split(',', StringSplitOptions.TrimEntries).Distinct().ToArray();
         var unknown = names.FirstOrDefault(name => !known.Contains(name));
         Require(unknown is null, $"{option.Name}: expected some of {string.Join(", ", known)}, found '{unknown}'");
         return names;
@@ -130,7 +145,7 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
     public static int? Number(ParseResult parsed, Option<string> option, int min, int max) =>
         parsed.GetValue(option) is { } text ? Number(option, text, min, max) : null;
 
-    private static int Number(Option option, string text, int min, int max) =>
+    public static int Number(Option option, string text, int min, int max) =>
         int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
             ? number
             : throw MiniMilvusException.Invalid($"{option.Name}: expected a whole number from {min} to {max}, found '{text}'");

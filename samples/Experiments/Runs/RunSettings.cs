@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace MiniMilvus.Experiments;
 
 /// <summary>What the command line asked for.</summary>
@@ -37,9 +39,40 @@ internal sealed record RunSettings
     /// <summary>Server settings of which every combination is measured.</summary>
     public IReadOnlyDictionary<string, string[]> Sweep { get; init; } = new Dictionary<string, string[]>();
 
-    /// <summary>The options that only one of the sample programs has, such as <c>--probes</c>, if they were given.</summary>
+    /// <summary>The options that take numbers, such as <c>--rows</c> and <c>--probes</c>, if they were given.</summary>
     public IReadOnlyDictionary<string, int[]> Options { get; init; } = new Dictionary<string, int[]>();
 
     /// <summary>The same for each <see cref="NamesOption"/>.</summary>
     public IReadOnlyDictionary<string, string[]> Names { get; init; } = new Dictionary<string, string[]>();
+
+    /// <summary>The command line, without secrets.</summary>
+    public string Arguments { get; init; } = "";
+
+    public IndexSpec Index { get; init; } = IndexSpec.Default;
+
+    /// <summary>The names of the options on the command line.</summary>
+    public IReadOnlyList<string> Given { get; init; } = [];
+
+    [JsonIgnore]
+    public string Output { get; init; } = "out";
+
+    /// <summary>Those of the <see cref="Backends"/> that are not an <see cref="OwnServer"/>.</summary>
+    [JsonIgnore]
+    public IReadOnlyDictionary<string, TargetSpec> Targets { get; init; } = new Dictionary<string, TargetSpec>();
+
+    [JsonIgnore]
+    public VectorSet? Data { get; init; }
+
+    [JsonIgnore]
+    public string? StopCommand { get; init; }
+
+    [JsonIgnore]
+    public string? StartCommand { get; init; }
+
+    public IVectors VectorsOf(int seed) => (IVectors?)Data ?? new SyntheticVectors(seed);
+
+    public bool TakesSettings(string backend) => Targets.GetValueOrDefault(backend) is null or { IsMilvus: true, Address: null };
+
+    public bool CanCrash(string backend) =>
+        Targets.GetValueOrDefault(backend) is not { } spec || (spec.Address is null ? spec.IsDurable : StopCommand is not null);
 }

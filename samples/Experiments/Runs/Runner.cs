@@ -1,4 +1,5 @@
 using Grpc.Core;
+using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Experiments;
 
@@ -11,12 +12,43 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
     /// <summary>The experiments to measure on one setup in one repeat.</summary>
     public sealed record Block(int Repeat, Setup Setup, Dictionary<string, string> Settings, IReadOnlyList<Experiment> Experiments);
 
+    /// <summary>Runs the experiments, writes their report to a new folder, and returns the exit code.</summary>
+    /// <param name="summarize">Adds the program's own files to that folder.</param>
+    public static async Task<int> MeasureAsync(
+        string program, RunSettings run, IReadOnlyList<Experiment> experiments, RunLog log, Action<string> summarize, CancellationToken ct)
+    {
+        await Task.WhenAll(run.Targets.Values.Where(spec => spec.Address is not null).Select(spec => ProbeAsync(spec, ct)));
+        var (settings, changed) = ServerSettings.Effective(run);
+        var shown = run with { Set = run.Set.ToDictionary(s => s.Key, s => settings[s.Key] == "***" ? "***" : s.Value) };
+        var record = new RunRecord(program, ThisMachine.Commit, DateTimeOffset.UtcNow, ThisMachine.Describe(), shown);
+        var folder = RunFolder.Create(run.Output, program, record.Started);
+        var status = await Terminal.ShowProgressAsync(progress => new Runner(run, experiments, folder, log).RunAsync(progress, ct));
+        var vectors = $"{run.Data?.Dimension ?? SyntheticVectors.Dimension}-dimensional vectors "
+            + (run.Data is null or { Name: "synthetic" } ? "(synthetic)" : $"({run.Data.Rows.Length:N0} from {run.Data.Name})");
+        record = log.Complete(record with
+        {
+            Status = status,
+            ElapsedSeconds = Math.Round((DateTimeOffset.UtcNow - record.Started).TotalSeconds),
+            ServerSettings = settings,
+            Conditions = string.Join("; ", [vectors, $"{run.Index}", .. changed]),
+        });
+        var figures = Report.Write(folder, record, log.Samples, experiments);
+        summarize(folder);
+        Terminal.Summarize(record, figures);
+        Console.WriteLine($"Written: {Path.Combine(folder, Report.FileName)}");
+        return record.Violations.Count > 0 ? SampleProgram.Violated
+            : status == RunStatus.Failed || figures.Any(figure => figure.Name == Report.ErrorName) ? SampleProgram.Failed
+            : status == RunStatus.Interrupted ? SampleProgram.Interrupted
+            : 0;
+    }
+
     public List<Block> Plan()
     {
         var random = new Random(run.Seed);
-        var selected = experiments.ToDictionary(e => e, e => e.Select(run.Backends).ToList());
+        var selected = experiments.ToDictionary(e => e, e => e.BackendsOf(run).ToList());
         var setups = selected.Values.SelectMany(backends => backends).Distinct()
-            .SelectMany(backend => ServerSettings.Variants(run).Select(v => (Setup: new Setup(backend, v.Label), v.Settings)))
+            .SelectMany(backend => ServerSettings.Variants(run.TakesSettings(backend) ? run : new())
+                .Select(v => (Setup: new Setup(backend, v.Label), v.Settings)))
             .ToArray();
         var blocks = new List<Block>();
         for (var repeat = 1; repeat <= run.Repeats; repeat++)
@@ -33,45 +65,86 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
     /// <param name="progress">Told the share that is done and the trial that begins.</param>
     public async Task<RunStatus> RunAsync(Action<double, string> progress, CancellationToken ct)
     {
-        foreach (var skipped in experiments.Where(e => !e.Select(run.Backends).Any()))
+        foreach (var skipped in experiments.Where(e => !e.BackendsOf(run).Any()))
         {
             log.Note(skipped.Name, $"skipped, because it cannot run on {string.Join(" or ", run.Backends)}");
         }
 
+        foreach (var fewer in experiments.Where(e => run.Given.Contains("--repeats") && e.Repeats(run) < run.Repeats))
+        {
+            log.Note(fewer.Name, $"takes part in {fewer.Repeats(run)} of the {run.Repeats} repeats");
+        }
+
         var blocks = Plan();
-        var (done, total, current) = (0, blocks.Sum(b => b.Experiments.Count), "");
+        var (done, total, status) = (0, blocks.Sum(b => b.Experiments.Count), RunStatus.Complete);
+        foreach (var block in blocks)
+        {
+            var servers = new ServerPool(run, block.Setup.Backend, block.Settings, folder, log);
+            foreach (var experiment in block.Experiments)
+            {
+                var (name, stage) = ($"{experiment.Name}, {block.Setup.Label}, repeat {block.Repeat}", "");
+                var trial = new Trial(experiment, block.Setup, block.Repeat, run, servers, log)
+                {
+                    Progress = (share, text) => progress((done + share) / total, name + (stage = $", {text}")),
+                };
+                try
+                {
+                    progress((double)done / total, name);
+                    await MeasureAsync(experiment, trial, servers, isLast: experiment == block.Experiments[^1], ct);
+                }
+                catch (Exception) when (ct.IsCancellationRequested)
+                {
+                    log.Note("interrupted", $"{done} of {total} trials had finished");
+                    return RunStatus.Interrupted;
+                }
+                catch (Exception e)
+                {
+                    status = RunStatus.Failed;
+                    log.Note($"failed in {name}{stage}", Describe(e));
+                    await File.AppendAllTextAsync(
+                        Path.Combine(folder, "error.txt"), $"{name}: {e}\n{servers.Log}\n", CancellationToken.None);
+                }
+
+                done++;
+            }
+        }
+
+        return status;
+    }
+
+    /// <summary>After a failure, the next trial gets a new server.</summary>
+    private async Task MeasureAsync(Experiment experiment, Trial trial, ServerPool servers, bool isLast, CancellationToken ct)
+    {
+        var keepsServer = false;
         try
         {
-            foreach (var block in blocks)
-            {
-                await using var servers = new ServerPool(run, block.Setup.Backend, block.Settings, folder, log);
-                foreach (var experiment in block.Experiments)
-                {
-                    current = $"{experiment.Name}, {block.Setup.Label}, repeat {block.Repeat}";
-                    progress((double)done++ / total, current);
-                    ct.ThrowIfCancellationRequested();
-                    var trial = new Trial(experiment, block.Setup, block.Repeat, run, servers, log);
-                    await experiment.MeasureAsync(trial, ct);
-                    log.Samples.AddRange(trial.Samples);
-                }
-            }
-
-            return RunStatus.Complete;
+            ct.ThrowIfCancellationRequested();
+            await experiment.MeasureAsync(trial, ct);
+            log.Samples.AddRange(trial.Samples);
+            keepsServer = !isLast;
         }
-        catch (Exception) when (ct.IsCancellationRequested)
+        finally
         {
-            log.Note("interrupted", $"{Math.Max(0, done - 1)} of {total} trials had finished");
-            return RunStatus.Interrupted;
-        }
-        catch (Exception e)
-        {
-            log.Note($"failed in {current}", Describe(e));
-            await File.WriteAllTextAsync(Path.Combine(folder, "error.txt"), e.ToString(), CancellationToken.None);
-            return RunStatus.Failed;
+            await (keepsServer ? ValueTask.CompletedTask : servers.DisposeAsync());
         }
     }
 
     /// <summary>An error in one line.</summary>
     public static string Describe(Exception e) => (e is RpcException rpc ? $"{rpc.StatusCode}: {rpc.Status.Detail}" : e.Message)
         .ReplaceLineEndings(" ");
+
+    private static async Task ProbeAsync(TargetSpec spec, CancellationToken ct)
+    {
+        await using var target = spec.Create("", new Dictionary<string, string>());
+        try
+        {
+            await Task.WhenAll(target.OpenAsync(ct), target.ObserveAsync(ct)).WaitAsync(TimeSpan.FromSeconds(30), ct);
+        }
+        catch (Exception e) when (!ct.IsCancellationRequested)
+        {
+            var (kind, metrics) = (spec.IsMilvus ? "Milvus" : "Redis", target is Server { Metrics: { } url } ? $" and {url}" : "");
+            throw MiniMilvusException.Invalid(
+                $"expected a {kind} server at {spec.Address}{metrics}, found: {Describe(e.GetBaseException())}");
+        }
+    }
 }

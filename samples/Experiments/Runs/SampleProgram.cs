@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.Reflection;
-using Grpc.Core;
-using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Wiring;
@@ -22,6 +20,7 @@ internal sealed class SampleProgram(
     public IReadOnlyList<Experiment> Experiments { get; init; } =
     [
         .. Assembly.GetEntryAssembly()!.GetTypes().Where(type => type.IsSubclassOf(typeof(Experiment)) && !type.IsAbstract)
+            .Where(type => type.GetConstructor([]) is not null)
             .Select(type => (Experiment)Activator.CreateInstance(type)!).OrderBy(experiment => experiment.Order),
     ];
 
@@ -32,7 +31,7 @@ internal sealed class SampleProgram(
     public bool IsFlushBudgetSpent { get; init; }
 
     /// <summary>The program's own subcommands.</summary>
-    public List<Command> Commands { get; init; } = [];
+    public Func<RunOptions, Command[]> Commands { get; init; } = _ => [];
 
     public Task<int> RunAsync(string[] args)
     {
@@ -63,13 +62,16 @@ internal sealed class SampleProgram(
         var root = new RootCommand($"{description}\nExit codes: 0 success; 1 a row was lost or duplicated, or a read broke its guarantee; "
             + "2 invalid input; 3 a trial failed; 130 interrupted") { output, compare };
         options.All.ToList().ForEach(root.Options.Add);
-        Commands.ForEach(root.Add);
-        root.SetAction((parsed, ct) => MeasureAsync(options.Read(parsed), parsed.GetValue(output)!, ct));
+        Array.ForEach(Commands(options), root.Add);
+        root.SetAction((parsed, ct) => MeasureAsync(options, parsed, ct));
         compare.SetAction(parsed => Comparison.Run(
             name, Experiments, parsed.GetValue(first)!, parsed.GetValue(second)!, parsed.GetValue(output)!, Console.Out));
         try
         {
             var parsed = root.Parse(args);
+            var command = parsed.CommandResult.Command;
+            var misplaced = RunOptions.Given(parsed).Select(r => r.Option).Except(command.Options).FirstOrDefault(o => !o.Recursive);
+            RunOptions.Require(misplaced is null, $"{misplaced?.Name} does not apply to {command.Name}");
             return parsed.Action is ParseErrorAction
                 ? throw MiniMilvusException.Invalid($"{parsed.Errors[0].Message} See --help.")
                 : await parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = s_cleanUpTimeMax });
@@ -85,57 +87,24 @@ internal sealed class SampleProgram(
         }
     }
 
-    private async Task<int> MeasureAsync(RunSettings run, string output, CancellationToken ct)
+    private async Task<int> MeasureAsync(RunOptions options, ParseResult parsed, CancellationToken ct)
     {
-        Validate(run);
-        run = run with { IsFlushBudgetSpent = IsFlushBudgetSpent };
-        var log = new RunLog();
-        if (run.Address is not null)
+        var run = await options.ReadAsync(parsed, Validate, ct) with { IsFlushBudgetSpent = IsFlushBudgetSpent };
+        var (experiments, log) = (Experiments.Where(e => run.Experiments.Contains(e.Name)).ToList(), new RunLog());
+        foreach (var ignored in from e in experiments from option in options.IgnoredBy(e, run) group e.Name by option)
         {
-            log.Note("server", $"{run.Address}, version {await VersionAsync(run.Address, ct)}");
+            log.Note(ignored.Key, $"does not apply to {string.Join(", ", ignored)}");
         }
 
-        var settings = run.Address is null ? ServerSettings.Effective(run.Set) : [];
-        var shown = run with { Set = run.Set.ToDictionary(s => s.Key, s => settings[s.Key] == "***" ? "***" : s.Value) };
-        var record = new RunRecord(name, ThisMachine.Commit, DateTimeOffset.UtcNow, ThisMachine.Describe(), shown);
-        var folder = RunFolder.Create(output, name, record.Started);
-        var experiments = Experiments.Where(e => run.Experiments.Contains(e.Name)).ToList();
-        var status = await Terminal.ShowProgressAsync(progress => new Runner(run, experiments, folder, log).RunAsync(progress, ct));
-        record = log.Complete(record with
-        {
-            Status = status,
-            ElapsedSeconds = Math.Round((DateTimeOffset.UtcNow - record.Started).TotalSeconds),
-            ServerSettings = settings,
-        });
-        var figures = Report.Write(folder, record, log.Samples, experiments);
-        Terminal.Summarize(record, figures);
-        if (summary(run, log.Samples).ToList() is { Count: > 1 } lines)
-        {
-            var (file, text) = ($"{name.ToLowerInvariant()}.csv", string.Join('\n', lines) + '\n');
-            await File.WriteAllTextAsync(Path.Combine(folder, file), text, CancellationToken.None);
-            await File.WriteAllTextAsync(Path.Combine(output, file), text, CancellationToken.None);
-        }
+        return await Runner.MeasureAsync(name, run, experiments, log, WriteSummary, ct);
 
-        Console.WriteLine($"Written: {Path.Combine(folder, "report.html")}");
-        return record.Violations.Count > 0 ? Violated
-            : status == RunStatus.Failed || figures.Any(figure => figure.Name == Report.ErrorName) ? Failed
-            : status == RunStatus.Interrupted ? Interrupted
-            : 0;
-    }
-
-    private static async Task<string> VersionAsync(string address, CancellationToken ct)
-    {
-        using var client = Server.Connect(address);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        timeout.CancelAfter(TimeSpan.FromSeconds(10));
-        try
+        void WriteSummary(string folder)
         {
-            return await client.GetVersionAsync(timeout.Token);
-        }
-        catch (Exception e) when (e is RpcException or MilvusException)
-        {
-            var found = timeout.IsCancellationRequested ? "no answer" : Runner.Describe(e.GetBaseException());
-            throw MiniMilvusException.Invalid($"--address: expected a Milvus server at {address}, found: {found}");
+            var lines = summary(run, log.Samples).ToList();
+            foreach (var to in lines.Count > 1 ? [folder, run.Output] : Array.Empty<string>())
+            {
+                File.WriteAllText(Path.Combine(to, $"{name.ToLowerInvariant()}.csv"), string.Join('\n', lines) + '\n');
+            }
         }
     }
 }

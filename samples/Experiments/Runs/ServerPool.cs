@@ -5,29 +5,39 @@ namespace MiniMilvus.Experiments;
 internal sealed class ServerPool(RunSettings run, string backend, IReadOnlyDictionary<string, string> settings, string folder, RunLog log)
     : IAsyncDisposable
 {
-    private Server? _shared;
+    private Target? _shared, _last;
 
     /// <summary>Whether the warm-up of the shared server became stable; null before it has run.</summary>
     public bool? IsSharedStable { get; set; }
 
-    public async Task<Server> SharedAsync(CancellationToken ct) =>
-        _shared ??= backend == Backends.External ? new Server(run.Address!) : await StartAsync(new Dictionary<string, string>(), ct);
+    /// <summary>The output of the latest target.</summary>
+    public string? Log => _last?.Log;
 
-    public async Task<OwnServer> StartAsync(IReadOnlyDictionary<string, string> own, CancellationToken ct)
+    public async Task<Target> SharedAsync(CancellationToken ct) => _shared ??= await StartAsync(new Dictionary<string, string>(), [], ct);
+
+    /// <param name="own">The experiment's settings. Those of the user replace them, unless they are fixed.</param>
+    public async Task<Target> StartAsync(IReadOnlyDictionary<string, string> own, IEnumerable<string> fixedNames, CancellationToken ct)
     {
         await DisposeAsync();
-        var all = new Dictionary<string, string>(settings, StringComparer.OrdinalIgnoreCase);
-        foreach (var (name, value) in own)
+        var all = settings.ExceptBy(fixedNames, s => s.Key).UnionBy(own, s => s.Key, StringComparer.OrdinalIgnoreCase).ToDictionary();
+        if (!run.Targets.TryGetValue(backend, out var spec))
         {
-            if (all.ContainsKey(name))
-            {
-                log.Note(name, "an experiment that sets this itself ignores --set and --sweep; see experimentSettings in run.json");
-            }
-
-            all[name] = value;
+            return await OwnServer.StartAsync(run, backend, all, folder, ct);
         }
 
-        return await OwnServer.StartAsync(run, backend, all, folder, ct);
+        _last = spec.Create(spec.Address is null ? Directory.CreateDirectory($"{folder}/data-{Guid.NewGuid():N}").FullName : "", all);
+        try
+        {
+            _last.Run = run;
+            await _last.OpenAsync(ct);
+            log.Targets[backend] = $"{_last.Name}, {_last.Configuration}";
+            return _last;
+        }
+        catch
+        {
+            await _last.DisposeAsync();
+            throw;
+        }
     }
 
     public async Task<OwnCluster> StartClusterAsync(bool cutsLinks, CancellationToken ct)

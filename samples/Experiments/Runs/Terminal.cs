@@ -6,7 +6,7 @@ namespace MiniMilvus.Experiments;
 internal static class Terminal
 {
     public static Task<T> ShowProgressAsync<T>(Func<Action<double, string>, Task<T>> work) => Console.IsOutputRedirected
-        ? work((share, trial) => Console.WriteLine($"[{share * 100,3:F0} %] {trial}"))
+        ? work(PrintProgress)
         : AnsiConsole.Progress().AutoClear(true)
             .Columns(new ProgressBarColumn { Width = 20 }, new PercentageColumn(), new ElapsedTimeColumn(), new TaskDescriptionColumn())
             .StartAsync(context =>
@@ -14,6 +14,15 @@ internal static class Terminal
                 var bar = context.AddTask("starting", maxValue: 1);
                 return work((share, trial) => (bar.Value, bar.Description) = (share, Markup.Escape(trial)));
             });
+
+    /// <summary>Omits most steps of a runbook, which can have thousands.</summary>
+    private static void PrintProgress(double share, string trial)
+    {
+        if (trial.Split(", step ") is not [_, var step] || step.EndsWith('0'))
+        {
+            Console.WriteLine($"[{share * 100,3:F0} %] {trial}");
+        }
+    }
 
     /// <summary>Prints above the progress bar.</summary>
     public static void WriteLine(string line) =>
@@ -36,10 +45,17 @@ internal static class Terminal
             {
                 AnsiConsole.MarkupLineInterpolated($"\n[bold]{figure.Title}[/]\n{figure.Finding}");
             }
+
+            foreach (var table in figure.Summaries)
+            {
+                Console.WriteLine();
+                table.ForEach(row => Console.WriteLine(
+                    string.Join("   ", row.Select((cell, column) => cell.PadRight(table.Max(r => r[column].Length)))).TrimEnd()));
+            }
         }
 
         Console.WriteLine();
-        foreach (var note in record.Notes)
+        foreach (var note in record.Targets.Select(target => $"{target.Key}: {target.Value}").Concat(record.Notes))
         {
             Console.Error.WriteLine(note);
         }

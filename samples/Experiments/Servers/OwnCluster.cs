@@ -59,7 +59,7 @@ internal sealed class OwnCluster : Server
         var nodes = new ClusterLayout(options, server, []) { Etcd = ChildProcess.Find("etcd") is null ? null : "", S3 = s3 }.Build();
         var variables = all.ToDictionary(s => $"MINIMILVUS__{s.Key.Replace(":", "__", StringComparison.Ordinal)}", s => s.Value);
         nodes = [.. nodes.Select(n => n with { Environment = n.Environment.UnionBy(variables, v => v.Key).ToDictionary() })];
-        var cluster = new OwnCluster(options, nodes, cutsLinks);
+        var cluster = new OwnCluster(options, nodes, cutsLinks) { Run = run };
         try
         {
             new ClusterFolder(options.DataFolder).Acquire().Dispose();

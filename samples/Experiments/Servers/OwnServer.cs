@@ -24,13 +24,13 @@ internal sealed class OwnServer : Server
     private OwnServer(ServerRequest request, string address, string? native)
         : base(address) => (_request, _native) = (request, native);
 
-    public string Folder => _request.Settings["DataFolder"];
+    public override string Folder => _request.Settings["DataFolder"];
 
     public HostOptions Options => ServerSettings.Parse(_request.Settings).Options;
 
     public override bool IsRunning => _process is { HasExited: false };
 
-    public ProcessTree Usage => new(Process.Id);
+    public override ProcessTree Usage => new(Process.Id);
 
     private bool HasRealBucket => _request.BucketLatencyMs is null && _request.Settings["StorageType"] == "Remote";
 
@@ -39,22 +39,17 @@ internal sealed class OwnServer : Server
     public static async Task<OwnServer> StartAsync(
         RunSettings run, string backend, IReadOnlyDictionary<string, string> settings, string parentFolder, CancellationToken ct)
     {
-        var (name, port) = ($"data-{Guid.NewGuid():N}", ReservedPorts.Take());
+        var (name, port) = ($"data-{Guid.NewGuid():N}", ReservedPorts.Take(2));
         var (folder, address) = (Path.Combine(parentFolder, name), $"127.0.0.1:{port}");
-        var all = new Dictionary<string, string>(settings, StringComparer.OrdinalIgnoreCase)
+        var all = new Dictionary<string, string>(ServerSettings.WithBudget(run, settings), StringComparer.OrdinalIgnoreCase)
         {
             ["DataFolder"] = folder,
             ["GrpcPort"] = $"{port}",
-            ["HttpPort"] = "0",
+            ["HttpPort"] = $"{port + 1}",
             ["StorageType"] = Backends.IsBucket(backend) ? "Remote" : "Local",
             ["Woodpecker:Storage:Type"] = backend == Backends.Quorum ? "Quorum" : "Default",
         };
         all.TryAdd("LogLevel", "Error");
-        if (run.IsFlushBudgetSpent)
-        {
-            all.TryAdd("Woodpecker:FlushBudget", "0");
-        }
-
         if (backend == Backends.S3Bucket)
         {
             UseBucket(all, run.S3!, name);
@@ -62,6 +57,7 @@ internal sealed class OwnServer : Server
 
         var server = new OwnServer(
             new(all, backend == Backends.SimulatedBucket ? run.BucketLatencyMs : null, run.Seed, []), address, run.Native);
+        (server.Run, server.Metrics) = (run, new($"http://127.0.0.1:{port + 1}/metrics"));
         try
         {
             for (var i = 1; backend == Backends.Quorum && i <= LogStores; i++)
@@ -71,6 +67,7 @@ internal sealed class OwnServer : Server
                     ["Roles"] = "LogStore",
                     ["DataFolder"] = Path.Combine(folder, $"store-{i}"),
                     ["GrpcPort"] = "0",
+                    ["HttpPort"] = "0",
                     ["CoordinatorAddress"] = address,
                 };
                 server._stores.Add(new ServerProcess(server._request with { Settings = store }, run.Native));
@@ -87,8 +84,16 @@ internal sealed class OwnServer : Server
         }
     }
 
-    /// <summary>SIGKILL: no handler runs and nothing is flushed. Log stores keep running.</summary>
-    public async Task KillAsync()
+    public override async Task OpenAsync(CancellationToken ct)
+    {
+        await RestartAsync([], ct);
+        await ConnectAsync(ct);
+    }
+
+    public override void Signal(string name) => Process.Signal(name);
+
+    /// <summary>Log stores keep running.</summary>
+    public override async Task KillAsync()
     {
         await Process.DisposeAsync();
         _process = null;
@@ -104,7 +109,7 @@ internal sealed class OwnServer : Server
     /// <summary>SIGSTOP. The next server cannot tell this from a machine that has vanished.</summary>
     public void Freeze()
     {
-        Process.Freeze();
+        Signal("STOP");
         Abandon();
     }
 
@@ -197,11 +202,12 @@ internal sealed class OwnServer : Server
     /// <summary>The process stays until disposal and may still hold its port, so the next one gets another.</summary>
     private void Abandon()
     {
-        var port = ReservedPorts.Take();
+        var port = ReservedPorts.Take(2);
         _abandoned.Add(Process);
         ReleasePort();
         (_process, _request.Settings["GrpcPort"], Address) = (null, $"{port}", $"127.0.0.1:{port}");
+        (_request.Settings["HttpPort"], Metrics) = ($"{port + 1}", new($"http://127.0.0.1:{port + 1}/metrics"));
     }
 
-    private void ReleasePort() => ReservedPorts.Release(int.Parse(_request.Settings["GrpcPort"], CultureInfo.InvariantCulture));
+    private void ReleasePort() => ReservedPorts.Release(int.Parse(_request.Settings["GrpcPort"], CultureInfo.InvariantCulture), 2);
 }

@@ -71,7 +71,7 @@ internal sealed class ServerProcess : IAsyncDisposable
         return await ReadAsync<T>(ct);
     }
 
-    public void Freeze() => _server.Signal("STOP");
+    public void Signal(string name) => _server.Signal(name);
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 

@@ -44,7 +44,18 @@ internal static class ServerSettings
     public static Settings Parse(IReadOnlyDictionary<string, string> settings) =>
         Settings.Load(settings.ToDictionary(s => s.Key, string? (s) => s.Value), file: null);
 
-    /// <summary>The value of every setting that the run does not choose itself, with secrets masked.</summary>
-    public static Dictionary<string, string> Effective(IReadOnlyDictionary<string, string> settings) =>
-        Parse(settings).Effective.Where(s => !s_reserved.Contains(s.Key)).ToDictionary(s => s.Key, s => s.Value);
+    /// <summary>Every setting that the run does not choose itself, with secrets masked, and those that are not the default.</summary>
+    public static (Dictionary<string, string> All, List<string> Changed) Effective(RunSettings run)
+    {
+        var all = Parse(WithBudget(run, run.Set)).Effective
+            .Where(s => !s_reserved.Contains(s.Key) && run.Backends.Any(run.TakesSettings)).ToList();
+        return (all.ToDictionary(s => s.Key, s => s.Value),
+            [.. all.Where(s => s.Source != Settings.DefaultSource && !run.Sweep.ContainsKey(s.Key)).Select(s => $"{s.Key}={s.Value}")]);
+    }
+
+    /// <summary>Applies <see cref="RunSettings.IsFlushBudgetSpent"/>, unless an option or the environment sets the budget.</summary>
+    public static Dictionary<string, string> WithBudget(RunSettings run, IReadOnlyDictionary<string, string> settings) =>
+        run.IsFlushBudgetSpent && Parse(settings).Effective.Any(s => s is { Key: "Woodpecker:FlushBudget", Source: Settings.DefaultSource })
+            ? new(settings) { ["Woodpecker:FlushBudget"] = "0" }
+            : new(settings);
 }

@@ -38,7 +38,7 @@ internal static class BurstReport
         [
             [$"{target.Label}, after the load", .. columns.Select(column => column.Name)],
             .. target.Trials.SelectMany(Windows).GroupBy(window => $"{window.From} to {window.To} s").Select(repeats =>
-                (string[])[repeats.Key, .. columns.Select(column => RunbookReport.Cell([.. repeats.Select(column.Of)]))]),
+                (string[])[repeats.Key, .. columns.Select(column => RunbookExperiment.Cell([.. repeats.Select(column.Of)]))]),
         ];
     }
 
@@ -55,7 +55,7 @@ internal static class BurstReport
             .. Errors("Rejected searches", "rejected"), .. Errors("Failed searches", "failed"),
         ];
         var findings = targets.ConvertAll(target =>
-            $"{target.Label} ({target.Info.Durability}): load {Format(target.Median(t => Updates(t).X))} s; "
+            $"{target.Label}: load {Format(target.Median(t => Updates(t).X))} s; "
             + $"worst p99 {Format(target.Median(t => Worst(t, 99)))} ms, at rest {Format(target.Median(t => Rest(t).Latency(99)))} ms; "
             + $"{target.Median(t => t["rejected"].Count()):N0} rejected, {target.Median(t => t["failed"].Count()):N0} failed.");
         var caption = "Medians over the repeats, in windows of ten seconds. Latency counts from when a search was due, and covers the "

@@ -1,36 +1,31 @@
-using System.Collections.Concurrent;
-
 namespace MiniMilvus.Freshness.Runbooks;
 
-/// <summary>Plays a runbook against an empty collection, and records samples. <see cref="RunbookReport.Columns"/> defines them.</summary>
-/// <param name="record">Receives the series, the time, the metric and its value, on several threads.</param>
-internal sealed class Player(Runbook runbook, VectorSet data, Target target, int searchRate, Action<string, double, string, double> record)
+/// <summary>Plays a runbook against an empty collection. <see cref="RunbookExperiment.Columns"/> defines its samples.</summary>
+internal sealed class Player(Trial trial, Runbook runbook, VectorSet data, TestCollection collection, int searchRate)
 {
-    public const int RequestSecondsMax = 300;
     public const string AfterUpdates = "after updates", DuringUpdates = "during updates", AtRest = "at rest", DuringFault = "fault";
-    private const int BatchRows = 500, PacedBatchesPerSecond = 50, SettleSecondsMax = 300, BackpressureCode = 8, LimitCode = 250;
-    private const double IdleCores = 0.1;
-    private readonly History _history = new();
-    private readonly ExpectedRows _expected = new(runbook.KeyCount, data);
+    private const int BatchRows = 500, PacedBatchesPerSecond = 50, BackpressureCode = 8, LimitCode = 250;
+
+    private readonly Target _target = collection.Target;
     private readonly Dictionary<int, string> _conditions = [];
     private readonly double _start = Clock.Real.Now;
     private volatile Task _restart = Task.CompletedTask;
-    private volatile int _unindexedRows;
     private int _nextQuery;
+    private bool _hasFailedAudit;
 
-    /// <summary>The first failed audit, and the first search that returned a deleted row.</summary>
-    public List<string> Violations { get; } = [];
+    private static double Now => Clock.Real.Now;
 
-    /// <summary>The error of the first rejected search, and of the first failed one.</summary>
-    public ConcurrentDictionary<string, string> SearchErrors { get; } = new();
-
-    private double Now => Clock.Real.Now - _start;
-
-    public async Task PlayAsync(Action<Step> progress, CancellationToken ct)
+    public async Task PlayAsync(CancellationToken ct)
     {
+        collection.Retry = send => RetryAsync(send, ct);
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(0.5));
         await Task.WhenAll(MonitorAsync(), PlayPhasesAsync());
         await RetryAsync(_ => AuditAsync(runbook.Steps[^1], ct), ct);
+        foreach (var (search, recall, _) in trial.Score(collection, ct))
+        {
+            Record(_conditions[search.Step], search.Due, "recall", recall);
+            Record(_conditions[search.Step], search.Due, "search_ms", (search.Answered - search.Due) * 1000);
+        }
 
         async Task MonitorAsync()
         {
@@ -47,7 +42,7 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
             var previous = "";
             foreach (var phase in runbook.Phases())
             {
-                progress(phase[0]);
+                trial.Progress((double)phase[0].Number / runbook.Steps[^1].Number, $"step {phase[0].Number}");
                 previous = await PlayPhaseAsync(phase, previous, ct);
             }
 
@@ -55,36 +50,20 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
         }
     }
 
-    /// <summary>Records the recall and latency of each search. Call it after the server has stopped: it uses all cores.</summary>
-    public void Score(CancellationToken ct)
-    {
-        var scores = Scorer.ScoreAll(_history, data, ct);
-        foreach (var (search, recall, _) in scores)
-        {
-            record(_conditions[search.Step], search.Due, "recall", recall);
-            record(_conditions[search.Step], search.Due, "search_ms", (search.Answered - search.Due) * 1000);
-        }
-
-        if (scores.Find(score => score.Resurrected is not null) is { } first)
-        {
-            Violations.Add($"step {first.Search.Step}: a search returned the resurrected key {first.Resurrected}");
-        }
-    }
-
     /// <summary>Returns the condition under which the phase's searches ran.</summary>
     private async Task<string> PlayPhaseAsync(List<Step> phase, string previous, CancellationToken ct)
     {
-        var (number, seconds, cpu) = (phase[0].Number, phase.Max(step => step.PlannedSeconds), target.CpuSeconds);
+        var (number, seconds, cpu) = (phase[0].Number, phase.Max(step => step.PlannedSeconds), _target.CpuSeconds);
         var condition = _conditions[number] = phase.Exists(step => step.IsFault) ? DuringFault
             : phase.Exists(step => step.IsWrite) ? DuringUpdates
             : phase[0].Operation == Operation.Rest ? AtRest
             : AfterUpdates;
         if (condition == AtRest && previous != AtRest)
         {
-            await SettleAsync(ct);
+            await _target.SettleAsync(ct);
         }
 
-        var (searches, restart) = (_history.Searches.Count, _restart);
+        var (searches, restart) = (collection.Searches.Count, _restart);
         await Task.WhenAll(phase.Select(step => step.Operation switch
         {
             Operation.Search => SearchAllAsync(number, ct),
@@ -92,19 +71,19 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
             Operation.Rest => Task.CompletedTask,
             _ => WriteAsync(step, ct),
         }).Append(SearchAtRateAsync(number, seconds, ct)));
-        var (live, hasSearched) = (_expected.Count, _history.Searches.Count > searches);
-        record(condition, Now, "cpu_s", target.CpuSeconds - cpu);
-        record("", Now, "live_mb", live * 4e-6 * data.Dimension);
-        record("", Now, "live_rows", live);
-        record("", Now, "written_rows", phase.Where(s => s.Operation is Operation.Insert or Operation.Replace).Sum(s => s.Count));
+        var (live, hasSearched) = (collection.Ledger.Latest.Count(row => row.Value.Row is not null), collection.Searches.Count > searches);
+        Record(condition, Now, "cpu_s", _target.CpuSeconds - cpu);
+        Record("", Now, "live_mb", live * 4e-6 * data.Dimension);
+        Record("", Now, "live_rows", live);
+        Record("", Now, "written_rows", phase.Where(s => s.Operation is Operation.Insert or Operation.Replace).Sum(s => s.Count));
         if (hasSearched)
         {
-            record(condition, Now, "step", number);
+            Record(condition, Now, "step", number);
         }
 
         await RetryAsync(async _ =>
         {
-            if (restart != _restart || (hasSearched && await target.CountAsync(ct) != live))
+            if (restart != _restart || (hasSearched && await _target.CountAsync(collection.Table, ct) != live))
             {
                 await AuditAsync(phase[^1], ct);
             }
@@ -121,8 +100,8 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
         if (step.Rate > 0 && step.Count > 0)
         {
             var schedule = new Schedule(batches.Count / step.PlannedSeconds, 0, step.PlannedSeconds);
-            var load = await new OpenLoop(Clock.Real, step.Number).RunAsync(schedule, _ => SendNextAsync(), ct);
-            record("", Now, "rate_share", load.AchievedPerSecond / schedule.PerSecond);
+            var load = await trial.LoadAsync(schedule, _ => SendNextAsync(), ct, step.Number);
+            Record("", Now, "rate_share", load.AchievedPerSecond / schedule.PerSecond);
         }
 
         // An overloaded open loop abandons its last requests, but later steps depend on every row.
@@ -143,18 +122,9 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
         {
             // Concurrent writes to one key would leave its expected value undefined.
             await Task.WhenAll(keys.Select(key => latest[key - step.Start]).OfType<Task>());
-            var time = Now;
-            await RetryAsync(isRetry => firstRow is { } row
-                ? target.WriteAsync(keys, [.. keys.Select((_, i) => data[row + i])], isRetry || keys.Any(_expected.Contains), ct)
-                : target.DeleteAsync(keys, ct), ct);
-            var (acknowledged, consecutive) = (Now, step.RandomWrites is null ? keys.Length : 1);
-            for (var i = 0; i < keys.Length; i += consecutive)
-            {
-                var write = new Write(keys[i], keys[i] + consecutive, firstRow + i, time, acknowledged);
-                _history.Writes.Enqueue(write);
-                _expected.Apply(write);
-            }
 
+            // A built-in runbook that runs out of vectors reuses them under new keys.
+            await collection.WriteAsync(Array.ConvertAll(keys, key => (long)key), (i, _) => (firstRow + i) % data.Rows.Length, ct);
             return true;
         }
     }
@@ -162,18 +132,18 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
     private async Task SearchAtRateAsync(int step, double seconds, CancellationToken ct)
     {
         var cpu = Environment.CpuUsage.TotalTime;
-        var load = await new OpenLoop(Clock.Real, step + runbook.Steps.Count).RunAsync(new(searchRate, 0, seconds), request =>
-            SearchAsync(step, _nextQuery++ % data.Queries.Length, request.Start - _start, ct), ct);
+        var load = await trial.LoadAsync(new(searchRate, 0, seconds), request =>
+            SearchAsync(step, _nextQuery++ % data.Queries.Length, request.Start, ct), ct, step + runbook.Steps.Count);
         if (seconds > 0)
         {
-            record(_conditions[step], load.Start - _start, "schedule_s", seconds);
+            Record(_conditions[step], load.Start, "schedule_s", seconds);
             var cores = (Environment.CpuUsage.TotalTime - cpu).TotalSeconds / (Clock.Real.Now - load.Start);
-            record(_conditions[step], Now, "client_cores", cores);
+            Record(_conditions[step], Now, "client_cores", cores);
         }
 
         for (var unsent = load.Responses.Count; unsent < Math.Round(searchRate * seconds); unsent++)
         {
-            CountError(step, load.Start - _start + ((double)unsent / searchRate), "failed", "not sent: too many were unanswered");
+            CountError(step, load.Start + ((double)unsent / searchRate), "failed", "not sent: too many were unanswered");
         }
     }
 
@@ -189,11 +159,9 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
     {
         await RetryAsync(async _ =>
         {
-            var sent = Now;
             try
             {
-                var keys = await target.SearchAsync(data.Queries[query], ct);
-                _history.Searches.Enqueue(new(step, query, due, sent, Now, keys));
+                await collection.SearchAsync(step, query, due, ct);
             }
             catch (Exception e) when (runbook.IsBurst && !ct.IsCancellationRequested)
             {
@@ -207,14 +175,15 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
 
     private void CountError(int step, double due, string outcome, string message)
     {
-        record(_conditions[step], due, outcome, 1);
-        SearchErrors.TryAdd(outcome, message);
+        Record(_conditions[step], due, outcome, 1);
+        trial.Note($"first {outcome} search", message);
     }
 
     private async Task FaultAsync(Step step, CancellationToken ct)
     {
-        if (!target.Supports(step.Operation))
+        if (step.Operation == Operation.Kill ? !trial.Run.CanCrash(trial.Setup.Backend) : !_target.CanFreeze)
         {
+            trial.State(step.Operation == Operation.Kill ? "not killed" : "not frozen", trial.Setup.Backend);
             return;
         }
 
@@ -222,24 +191,26 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
         var time = Now;
         if (step.Operation == Operation.Freeze)
         {
-            await target.FreezeAsync(TimeSpan.FromSeconds(step.Seconds), ct);
+            _target.Signal("STOP");
+            await Task.WhenAny(Task.Delay(TimeSpan.FromSeconds(step.Seconds), ct)); // Resumes it after Ctrl-C too.
+            _target.Signal("CONT");
         }
         else
         {
             // Published before the kill, so that every request that the kill interrupts sees it.
             var restart = new TaskCompletionSource<Task>();
             _restart = restart.Task.Unwrap();
-            restart.SetResult(target.CrashAsync(ct));
+            restart.SetResult(_target.CrashAsync(ct));
             await _restart;
         }
 
-        record("", time, step.Operation == Operation.Kill ? "kill_s" : "freeze_s", Now - time);
+        Record("", time, step.Operation == Operation.Kill ? "kill_s" : "freeze_s", Now - time);
     }
 
     /// <summary>Repeats a request that a kill interrupted or that met backpressure. Any other error ends the trial.</summary>
     private async Task RetryAsync(Func<bool, Task> send, CancellationToken ct)
     {
-        for (var (deadline, isRetry) = (Now + RequestSecondsMax, false); ; isRetry = true)
+        for (var (deadline, isRetry) = (Now + Target.RequestSecondsMax, false); ; isRetry = true)
         {
             var restart = _restart;
             await restart;
@@ -255,32 +226,23 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
         }
     }
 
-    /// <summary>Waits until background work, such as indexing and compaction, has finished.</summary>
-    private async Task SettleAsync(CancellationToken ct)
-    {
-        var (deadline, cpu, unindexed) = (Now + SettleSecondsMax, double.MinValue, int.MaxValue);
-
-        // A server at an address reports no CPU time, but it may report a shrinking backlog.
-        while (Now < deadline && (target.CpuSeconds - cpu > IdleCores || (_unindexedRows > 0 && _unindexedRows < unindexed)))
-        {
-            (cpu, unindexed) = (target.CpuSeconds, _unindexedRows);
-            await Task.Delay(TimeSpan.FromSeconds(1), ct);
-        }
-    }
-
     private Task ObserveAsync(CancellationToken ct) =>
-        RetryAsync(async _ =>
-        {
-            var (gauges, time) = (await target.ObserveAsync(ct), Now);
-            gauges.ForEach(gauge => record("", time, gauge.Metric, gauge.Value));
-            _unindexedRows = (int)gauges.Find(gauge => gauge.Metric == "unindexed_rows").Value;
-        }, ct);
+        RetryAsync(async _ => (await _target.ObserveAsync(ct)).ToList().ForEach(gauge => Record("", Now, gauge.Key, gauge.Value)), ct);
 
     private async Task AuditAsync(Step step, CancellationToken ct)
     {
-        if (Violations.Count == 0 && await _expected.AuditAsync(target, ct) is { } finding)
+        if (!_hasFailedAudit && await collection.CheckAsync(ct) is { IsCorrect: false } check)
         {
-            Violations.Add($"after step {step.Number}: {finding}");
+            _hasFailedAudit = true;
+            trial.Violation($"after step {step.Number}, {check}");
+        }
+    }
+
+    private void Record(string series, double time, string metric, double value)
+    {
+        if (!double.IsNaN(value))
+        {
+            trial.Record(series, Math.Round(time - _start, 6), metric, Math.Round(value, 6));
         }
     }
 }

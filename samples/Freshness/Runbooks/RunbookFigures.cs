@@ -1,9 +1,7 @@
 namespace MiniMilvus.Freshness.Runbooks;
 
-internal sealed record TargetInfo(string Description, string Durability);
-
 /// <summary>The trials of one runbook on one target.</summary>
-internal sealed record TargetResult(string Label, TargetInfo Info, List<TrialResult> Trials)
+internal sealed record TargetResult(string Label, List<TrialResult> Trials)
 {
     public double Median(Func<TrialResult, double> figure) => TrialResult.MedianOf(Trials.Select(figure));
 }
@@ -36,8 +34,9 @@ internal static class RunbookFigures
             + (target.Median(t => t.Values("cpu_s").Sum()) is >= 0 and var cpu
                 ? $", {Format(cpu)} s of CPU time, {target.Median(t => t.Values("peak_mb").Max()):N0} MB at peak"
                 : "")
-            + $" ({target.Info.Durability}).");
-        var caption = $"Lines are medians over the repeats. Seals and faults are those of the first repeat on {targets[0].Label}.";
+            + ".");
+        var caption = $"Lines are medians over the repeats. Seals and faults are those of the first repeat on {targets[0].Label}. "
+            + "The table has the range of the repeats in brackets, and a dash for too few samples. Its latencies end at the first kill.";
         return new(runbook, $"Search while the data changes: {runbook}", caption, string.Join(' ', findings), WithData(panels))
         {
             Subtitles = findings,
@@ -67,7 +66,7 @@ internal static class RunbookFigures
                 [Curve("unindexed", Gauge("unindexed_rows")), Curve("deleted", Gauge("deleted_rows")), .. context]),
             new("Server memory", x, new("MB"), [Curve("resident", Gauge("memory_mb")), LiveVectors(Gauge("live_mb")), .. context]),
         ];
-        return new(name, $"{target.Label} over time: {runbook}", $"The first repeat. {target.Info.Description}.", "", WithData(panels));
+        return new(name, $"{target.Label} over time: {runbook}", "The first repeat.", "", WithData(panels));
 
         Line Timed(string label, IEnumerable<Point> rounds) => Curve(label, rounds.Select(p => p with { X = trial.EndOf((int)p.X) }));
 

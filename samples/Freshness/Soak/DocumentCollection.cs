@@ -4,14 +4,17 @@ namespace MiniMilvus.Freshness.Soak;
 internal sealed class DocumentCollection(Trial trial, Server server, int documents, int seed)
 {
     private const int Hits = 10, PageDocuments = 100;
-    private const SimilarityMetricType Metric = SimilarityMetricType.L2;
-    private readonly string _name = $"soak_{Guid.NewGuid():N}";
+    private readonly IVectors _vectors = trial.Run.VectorsOf(seed);
+
+    public Table Table => field ??= new(_vectors.Of(0).Length, Metric, trial.Run.Index);
 
     public DocumentLedger Ledger { get; } = new(documents, seed);
 
-    public MilvusCollection Writer => server.Writer.GetCollection(_name);
+    public MilvusCollection Writer => server.Writer.GetCollection(Table.Name);
 
-    public MilvusCollection Reader => server.Reader.GetCollection(_name);
+    public MilvusCollection Reader => server.Reader.GetCollection(Table.Name);
+
+    private SimilarityMetricType Metric => _vectors.Metric;
 
     private IEnumerable<int> All => Enumerable.Range(0, documents);
 
@@ -24,31 +27,27 @@ internal sealed class DocumentCollection(Trial trial, Server server, int documen
             {
                 FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.CreateJson("metadata"),
                 FieldSchema.CreateVarchar("text", maxLength: 2000, enableAnalyzer: true), FieldSchema.CreateSparseFloatVector("words"),
-                FieldSchema.CreateFloatVector("vector", SyntheticVectors.Dimension),
             },
             Functions = { FunctionSchema.CreateBm25("bm25", "text", "words") },
         };
-        await server.Writer.CreateCollectionAsync(_name, schema, cancellationToken: ct);
-        await Writer.CreateIndexAsync("vector", IndexType.Hnsw, Metric, cancellationToken: ct);
-        await Writer.CreateIndexAsync("words", IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25, cancellationToken: ct);
-        await Writer.LoadAsync(ct);
-        await Writer.WaitForCollectionLoadAsync(TimeSpan.FromMilliseconds(50), TimeSpan.FromMinutes(1), cancellationToken: ct);
+        await server.CreateAsync(Table, schema, ct);
         foreach (var page in All.Chunk(PageDocuments))
         {
-            Array.ForEach(page, document => Ledger.Begin(document));
-            await WriteAsync(page, 1, ct);
+            var write = new Write(trial.Clock.Now);
+            Array.ForEach(page, document => Ledger.Begin(document, write));
+            await WriteAsync(page, 1, write, ct);
         }
     }
 
     /// <summary>Writes the next version of a document. Returns false if its previous write is still in progress.</summary>
     public async Task<bool> ReplaceAsync(int document, CancellationToken ct)
     {
-        if (Ledger.Begin(document) is not { } version)
+        if (Ledger.Begin(document, new(trial.Clock.Now)) is not { } version)
         {
             return false;
         }
 
-        await WriteAsync([document], version, ct);
+        await WriteAsync([document], version.Number, version.Write, ct);
         return true;
     }
 
@@ -66,13 +65,16 @@ internal sealed class DocumentCollection(Trial trial, Server server, int documen
         Check(found, sent, d => d % DocumentLedger.Teams == team, []);
     }
 
+    /// <summary>Only the document has the searched word, so the fusion must keep at least its best row.</summary>
     public async Task SearchHybridAsync(int document, CancellationToken ct)
     {
-        var (sent, words) = (trial.Clock.Now, string.Join(' ', Ledger.Text(document, 0).Split(' ').Take(5)));
+        var (sent, words) = (trial.Clock.Now, $"d{document}");
         var found = await Reader.HybridSearchAsync(
             [new TextAnnSearchRequest("words", [words], Hits), new VectorAnnSearchRequest<float>("vector", Query(document), Metric, Hits)],
             new RrfReranker(), Hits, new() { ConsistencyLevel = ConsistencyLevel.Strong, OutputFields = ["metadata", "text"] }, ct);
         Check(found, sent, _ => true, []);
+        var isFound = DocumentLedger.Keys(document).Intersect(found.Ids.LongIds ?? []).Any();
+        Report(isFound || !Ledger.Exists(document, sent) ? null : $"a hybrid search missed the text of document {document}");
     }
 
     /// <summary>Reads and checks every row. No write may be in progress.</summary>
@@ -88,7 +90,7 @@ internal sealed class DocumentCollection(Trial trial, Server server, int documen
             var rows = Passage.Of(columns.Column<long>("id").Data, columns);
             var vectors = columns.OfType<FloatVectorFieldData>().Single();
             Report(Ledger.Check(rows, sent, page));
-            Report(rows.Where((row, i) => !vectors[i].Span.SequenceEqual(Ledger.Vector(row.Key, row.Version)))
+            Report(rows.Where((row, i) => !vectors[i].Span.SequenceEqual(Vector(row.Key, row.Version)))
                 .Select(row => $"row {row.Key} has a changed vector").FirstOrDefault());
             rows.ForEach(row => versions[row.Key] = row.Version);
         }
@@ -99,7 +101,7 @@ internal sealed class DocumentCollection(Trial trial, Server server, int documen
         return versions;
     }
 
-    private async Task WriteAsync(int[] written, int version, CancellationToken ct)
+    private async Task WriteAsync(int[] written, int version, Write write, CancellationToken ct)
     {
         long[] keys = [.. written.SelectMany(DocumentLedger.Keys)];
         FieldData[] columns =
@@ -107,16 +109,16 @@ internal sealed class DocumentCollection(Trial trial, Server server, int documen
             FieldData.Create("id", keys),
             FieldData.CreateJson("metadata", [.. keys.Select(key => DocumentLedger.Metadata((int)key / DocumentLedger.Passages, version))]),
             FieldData.CreateVarChar("text", [.. keys.Select(key => Ledger.Text(key, version))]),
-            FieldData.CreateFloatVector("vector", [.. keys.Select(key => new ReadOnlyMemory<float>(Ledger.Vector(key, version)))]),
+            FieldData.CreateFloatVector("vector", [.. keys.Select(key => new ReadOnlyMemory<float>(Vector(key, version)))]),
         ];
-        for (var deadline = trial.Clock.Now + Runbooks.Player.RequestSecondsMax; ;)
+        for (var deadline = trial.Clock.Now + Target.RequestSecondsMax; ;)
         {
             try
             {
                 await (DocumentLedger.IsDeleted(version)
                     ? Writer.DeleteAsync($"metadata['document'] in [{string.Join(',', written)}]", cancellationToken: ct)
                     : Writer.UpsertAsync(columns, cancellationToken: ct));
-                Array.ForEach(written, document => Ledger.Acknowledge(document, version, trial.Clock.Now));
+                write.Acknowledged = trial.Clock.Now;
                 return;
             }
             catch (MilvusException e) when (e is { IsRetriable: true, IsOutcomeUnknown: false } && trial.Clock.Now < deadline)
@@ -127,15 +129,24 @@ internal sealed class DocumentCollection(Trial trial, Server server, int documen
         }
     }
 
-    private static SearchParameters Filtered(string expression) =>
-        new() { Expression = expression, ConsistencyLevel = ConsistencyLevel.Strong, OutputFields = { "metadata", "text" } };
+    private SearchParameters Filtered(string expression) => new()
+    {
+        Expression = expression,
+        ConsistencyLevel = ConsistencyLevel.Strong,
+        OutputFields = { "metadata", "text" },
+        ExtraParameters = { ["ef"] = $"{Table.Index.Ef}" },
+    };
 
-    private ReadOnlyMemory<float>[] Query(int document) => [Ledger.Vector(document, 0)];
+    private ReadOnlyMemory<float>[] Query(int document) => [_vectors.Query(document)];
+
+    private float[] Vector(long key, int version) => _vectors.Of(key + ((version - 1L) << 26));
 
     private void Check(SearchResults found, double sent, Func<int, bool> filter, int[] complete)
     {
         var rows = Passage.Of(found.Ids.LongIds ?? [], found.FieldsData);
         Report(rows.TrueForAll(row => filter(row.Document)) ? Ledger.Check(rows, sent, complete) : "a hit does not match the filter");
+        var required = Math.Min(Hits, DocumentLedger.Passages * All.Where(d => filter(d) && Ledger.Exists(d, sent)).Take(Hits).Count());
+        Report(rows.Count >= required ? null : $"a search returned {rows.Count} hits, although at least {required} rows match");
     }
 
     private void Report(string? violation)

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text.Json;
 
 namespace MiniMilvus.Freshness.Soak;
@@ -18,16 +17,14 @@ internal sealed record Passage(long Key, string Metadata, string Text)
 }
 
 /// <summary>
-/// The versions of one collection's documents. Each write creates the next version of a whole document, and every fifth deletes it. Rows
-/// are computed from their key and version, so the ledger stores only the time of each acknowledgment.
+/// One collection's documents in a <see cref="Ledger"/>. Each write creates the next version of a whole document, and every fifth
+/// deletes it. Rows are computed from their key and version.
 /// </summary>
 internal sealed class DocumentLedger(int documents, int seed)
 {
     public const int Passages = 8, Teams = 10;
     private const int Words = 150, Vocabulary = 20_000;
-    private readonly SyntheticVectors _vectors = new(seed);
-    private readonly ConcurrentDictionary<(int Document, int Version), double> _acknowledged = new();
-    private readonly int[] _sent = new int[documents];
+    private readonly Ledger _ledger = new();
 
     public int Documents => documents;
 
@@ -38,25 +35,26 @@ internal sealed class DocumentLedger(int documents, int seed)
     public static string Metadata(int document, int version) =>
         $$"""{"document":{{document}},"team":{{document % Teams}},"version":{{version}}}""";
 
-    /// <summary>About 1 KB of synthetic words, a few of which are frequent.</summary>
+    /// <summary>A word for the document, and about 1 KB of synthetic words, a few of which are frequent.</summary>
     public string Text(long key, int version)
     {
         var random = new Random(unchecked((((seed * 1_000_003) + (int)key) * 7919) + version));
-        return string.Join(' ', Enumerable.Range(0, Words).Select(_ => $"w{(int)Math.Pow(Vocabulary, random.NextDouble()):00000}"));
+        return $"d{key / Passages} "
+            + string.Join(' ', Enumerable.Range(0, Words).Select(_ => $"w{(int)Math.Pow(Vocabulary, random.NextDouble()):00000}"));
     }
 
-    public float[] Vector(long key, int version) => _vectors.Of((key << 16) + version);
-
     /// <summary>Returns the next version, or null while a write of the document is unacknowledged.</summary>
-    public int? Begin(int document)
+    public RowVersion? Begin(int document, Write write)
     {
-        lock (_sent)
+        lock (_ledger)
         {
-            return _sent[document] == 0 || _acknowledged.ContainsKey((document, _sent[document])) ? ++_sent[document] : null;
+            return _ledger.Latest.GetValueOrDefault(document) is { Write.Acknowledged: double.PositiveInfinity } ? null
+                : _ledger.Begin(document, write, version => IsDeleted(version) ? null : version);
         }
     }
 
-    public void Acknowledge(int document, int version, double time) => _acknowledged[(document, version)] = time;
+    /// <summary>Whether a Strong read must see the document.</summary>
+    public bool Exists(int document, double sent) => !_ledger.Visible(document, sent).Contains(null);
 
     /// <summary>Checks the rows of a Strong read.</summary>
     /// <param name="sent">When the read was sent.</param>
@@ -71,7 +69,7 @@ internal sealed class DocumentLedger(int documents, int seed)
             var fault = document.Key >= documents ? "was never written"
                 : document.DistinctBy(row => row.Key).Count() < document.Count() ? "has a duplicated row"
                 : document.Any(row => row.Version != version) ? "mixes two versions"
-                : IsDeleted(version) || !Visible(document.Key, sent).Contains(version) ? $"has the stale or unwritten version {version}"
+                : !_ledger.Visible(document.Key, sent).Contains(version) ? $"has the stale or unwritten version {version}"
                 : document.Any(row => row.Text != Text(row.Key, version)) ? "has a changed text"
                 : null;
             if (fault is not null)
@@ -81,20 +79,7 @@ internal sealed class DocumentLedger(int documents, int seed)
         }
 
         return complete.Where(document => found[document].Count() != Passages)
-            .Where(document => found.Contains(document) || !Visible(document, sent).Any(IsDeleted))
+            .Where(document => found.Contains(document) || Exists(document, sent))
             .Select(document => $"document {document} has {found[document].Count()} of its {Passages} rows").FirstOrDefault();
-    }
-
-    /// <summary>The last version that was acknowledged before a read was sent, and all later ones.</summary>
-    private IEnumerable<int> Visible(int document, double sent)
-    {
-        for (var version = Volatile.Read(ref _sent[document]); version >= 0; version--)
-        {
-            yield return version;
-            if (_acknowledged.TryGetValue((document, version), out var time) && time < sent)
-            {
-                break;
-            }
-        }
     }
 }

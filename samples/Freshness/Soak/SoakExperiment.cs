@@ -3,7 +3,6 @@ namespace MiniMilvus.Freshness.Soak;
 /// <summary>Everything at once, for an hour. Is every row still right, and does any resource keep growing?</summary>
 internal sealed class SoakExperiment() : Experiment("soak", order: 9)
 {
-    public const string SecondsOption = "--seconds";
     private const long MemoryBytes = 512 << 20;
 
     private static readonly (string Metric, string Label, string Panel, string Unit)[] s_gauges =
@@ -41,7 +40,8 @@ internal sealed class SoakExperiment() : Experiment("soak", order: 9)
 
     public static void Validate(RunSettings run)
     {
-        RunOptions.Require(run.Options.GetValueOrDefault(SecondsOption) is null or [>= 5 and <= 86_400],
+        RunOptions.Require(!run.Experiments.Contains("soak")
+            || run.Options.GetValueOrDefault(SecondsOption) is null or [>= 5 and <= 86_400],
             $"{SecondsOption}: expected one number from 5 to 86400");
         RunOptions.Require(run.Options.GetValueOrDefault(Tenants.CountsOption)?.Min() is null or > 0,
             $"{Tenants.CountsOption}: expected numbers above 0");
@@ -49,16 +49,18 @@ internal sealed class SoakExperiment() : Experiment("soak", order: 9)
 
     public override int Repeats(RunSettings run) => 1;
 
+    public override IReadOnlyList<string> Options => [.. Sized, Tenants.CountsOption];
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var run = trial.Run;
-        var seconds = run.Options.GetValueOrDefault(SecondsOption)?[0] ?? (run.IsQuick ? 60 : 3600);
+        var seconds = (int)trial.Seconds(run.IsQuick ? 60 : 3600);
         var collections = run.Options.GetValueOrDefault(Tenants.CountsOption)?.Max() ?? (run.IsQuick ? 10 : 300);
         var settings = s_periods.ToDictionary(p => p.Key, p => $"{TimeSpan.FromSeconds(Math.Max(1, seconds / p.Value))}");
         settings["MemoryBytesMax"] = $"{MemoryBytes}";
-        await using var server = await trial.StartServerAsync(
-            settings.Where(s => !run.Set.ContainsKey(s.Key) && !run.Sweep.ContainsKey(s.Key)).ToDictionary(), ct);
-        await new SoakRun(trial, server, seconds).RunAsync(collections, documents: run.IsQuick ? 40 : 1000, ct);
+        await using var server = await trial.StartServerAsync(settings, ct);
+        await new SoakRun(trial, server, seconds)
+            .RunAsync(trial.State("collections", collections), trial.Rows(run.IsQuick ? 320 : 8000) / DocumentLedger.Passages, ct);
     }
 
     public override IEnumerable<Figure> Plot(IReadOnlyList<Sample> samples) => samples.BySetup().Select((setup, index) =>

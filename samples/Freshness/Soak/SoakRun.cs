@@ -82,7 +82,7 @@ internal sealed class SoakRun(Trial trial, OwnServer server, double seconds)
             if (_temporary.Count > TemporaryMax && _temporary.TryDequeue(out var oldest))
             {
                 await oldest.AuditAsync(ct);
-                await oldest.Writer.DropAsync(ct);
+                await server.DropAsync(oldest.Table, ct);
             }
 
             await WaitUntilAsync(Math.Min(seconds, number * Math.Min(10, seconds / Windows)), ct);

@@ -76,7 +76,7 @@ internal static class RunbookFile
             "search" => new(Operation.Search),
             "rest" => new(Operation.Rest) { Seconds = Number("seconds", 0, SecondsMax) },
             "kill" => new(Operation.Kill),
-            "freeze" => new(Operation.Freeze) { Seconds = Number("seconds", 0, Player.RequestSecondsMax / 2) },
+            "freeze" => new(Operation.Freeze) { Seconds = Number("seconds", 0, Target.RequestSecondsMax / 2) },
             _ => throw new FormatException($"expected insert, delete, replace, search, rest, kill or freeze, found '{name}'"),
         };
         step = step with

@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using System.Numerics.Tensors;
+using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Launcher;
 
-namespace MiniMilvus.Freshness.Runbooks;
+namespace MiniMilvus.Experiments;
 
 /// <summary>The vectors and queries of a run.</summary>
-internal sealed record VectorSet(string Name, float[][] Rows, float[][] Queries)
+internal sealed record VectorSet(string Name, float[][] Rows, float[][] Queries) : IVectors
 {
     public const int QueriesMax = 300;
     private const int SyntheticDimension = 384, Topics = 32;
@@ -18,17 +19,33 @@ internal sealed record VectorSet(string Name, float[][] Rows, float[][] Queries)
     /// <summary>All three metrics rank unit vectors in the same order.</summary>
     public bool HasUnitVectors => Array.TrueForAll(Rows, row => Math.Abs(TensorPrimitives.Norm(row) - 1) < 1e-3);
 
-    /// <summary>A built-in runbook that runs out of vectors reuses them under new keys.</summary>
-    public float[] this[int row] => Rows[row % Rows.Length];
+    public float[] Query(int number) => Queries[number % Queries.Length];
+
+    /// <summary>A number beyond the set gets one of its vectors, turned slightly toward another, so that no two rows tie.</summary>
+    public float[] Of(long firstKey, int count = 1)
+    {
+        if (count != 1 || (firstKey >= 0 && firstKey < Rows.Length))
+        {
+            return count == 1 ? Rows[firstKey] : [.. Target.Keys(firstKey, count).SelectMany(key => Of(key))];
+        }
+
+        var mixed = new float[Dimension];
+        TensorPrimitives.Lerp<float>(Pick(0), Pick(1), 0.25f, mixed);
+        Normalize(mixed);
+        TensorPrimitives.Multiply(mixed, TensorPrimitives.Norm(Pick(0)), mixed);
+        return mixed;
+
+        float[] Pick(int which) => Rows[(int)((SyntheticVectors.Noise(0, firstKey, which) + 0.5) * Rows.Length)];
+    }
 
     public static void RequireMemory(long rows, int dimension) => RunOptions.Require(
         4.0 * rows * dimension <= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2,
         $"{rows:N0} vectors of dimension {dimension} need more than half of this machine's memory; --scale shrinks a runbook file");
 
-    public static VectorSet Synthetic(int rows)
+    public static VectorSet Synthetic(int rows, int seed = 1)
     {
         RequireMemory(rows, SyntheticDimension);
-        var source = new SyntheticVectors(seed: 1, SyntheticDimension);
+        var source = new SyntheticVectors(seed, SyntheticDimension);
         var all = Enumerable.Range(0, rows + QueriesMax).AsParallel().AsOrdered().Select(key => source.Of(key)).ToArray();
         Array.ForEach(all, Normalize);
         return new("synthetic", all[..rows], all[rows..]);
@@ -66,14 +83,10 @@ internal sealed record VectorSet(string Name, float[][] Rows, float[][] Queries)
     public static void Normalize(float[] vector) =>
         TensorPrimitives.Divide(vector, Math.Max(TensorPrimitives.Norm(vector), float.Epsilon), vector);
 
-    /// <summary>Smaller is nearer. For cosine, the vectors have been normalized.</summary>
-    public float Distance(float[] a, float[] b) =>
-        Metric == SimilarityMetricType.L2 ? TensorPrimitives.Distance(a, b) : -TensorPrimitives.Dot(a, b);
-
     /// <summary>Orders the rows by the nearest of some sampled centroids, so that they arrive cluster by cluster.</summary>
     public VectorSet ByTopic()
     {
         var centroids = Spread(Rows, Topics);
-        return this with { Rows = [.. Rows.GroupBy(row => centroids.MinBy(centroid => Distance(row, centroid))).SelectMany(g => g)] };
+        return this with { Rows = [.. Rows.GroupBy(row => centroids.MinBy(c => ((IVectors)this).Distance(row, c))).SelectMany(g => g)] };
     }
 }

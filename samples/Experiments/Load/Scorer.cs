@@ -1,4 +1,8 @@
-namespace MiniMilvus.Freshness.Runbooks;
+namespace MiniMilvus.Experiments;
+
+/// <param name="Due">Latency counts from here.</param>
+/// <param name="Sent">When the successful attempt began.</param>
+internal sealed record Search(int Step, int Query, double Due, double Sent, double Answered, IReadOnlyList<long> Keys);
 
 /// <param name="Resurrected">A returned key that did not exist at any moment of the search.</param>
 internal sealed record Score(Search Search, double Recall, long? Resurrected);
@@ -21,20 +25,20 @@ internal static class Scorer
     /// <summary>Distances that differ by less than this fraction are ties: a server may sum in another order.</summary>
     private const float Tie = 1e-6f;
 
-    public static List<Score> ScoreAll(History history, VectorSet data, CancellationToken ct)
+    public static List<Score> ScoreAll(Ledger ledger, IEnumerable<Search> all, IVectors data, CancellationToken ct)
     {
-        var versions = Versions([.. history.Writes]);
-        var rows = Math.Min(data.Rows.Length, versions.Select(v => v.Row + 1).DefaultIfEmpty().Max());
-        var byKey = versions.ToLookup(version => (long)version.Key);
-        var blocks = history.Searches.GroupBy(search => search.Query).Chunk(QueriesPerBlock).ToList();
+        var (versions, vectors) = Lifetimes(ledger, data);
+        var byKey = versions.ToLookup(version => version.Key);
+        var blocks = all.GroupBy(search => search.Query).Chunk(QueriesPerBlock).ToList();
         return [.. blocks.AsParallel().WithCancellation(ct).SelectMany(block =>
         {
-            var distances = Array.ConvertAll(block, _ => new float[rows]);
-            for (var row = 0; row < rows; row++)
+            var distances = Array.ConvertAll(block, _ => new float[vectors.Length]);
+            var queries = Array.ConvertAll(block, searches => data.Query(searches.Key));
+            for (var row = 0; row < vectors.Length; row++)
             {
                 for (var i = 0; i < block.Length; i++)
                 {
-                    distances[i][row] = data.Distance(data.Queries[block[i].Key], data.Rows[row]);
+                    distances[i][row] = data.Distance(queries[i], vectors[row]);
                 }
             }
 
@@ -46,7 +50,7 @@ internal static class Scorer
         }).OrderBy(score => score.Search.Due)];
     }
 
-    private static Score ScoreOne(Search search, ILookup<long, RowVersion> byKey, Ranking ranking)
+    private static Score ScoreOne(Search search, ILookup<long, Lifetime> byKey, Ranking ranking)
     {
         var nearest = ranking.NearestFirst().Where(IsRequired).Take(K).Select(ranking.Distance).ToList();
         var returned = new List<float>(K);
@@ -71,41 +75,41 @@ internal static class Scorer
         var hits = returned.Count(distance => distance <= nearest[^1] + (Tie * Math.Abs(nearest[^1])));
         return new(search, nearest.Count == 0 ? 1 : (double)hits / nearest.Count, resurrected);
 
-        bool IsRequired(RowVersion v) => v.Created.Acknowledged <= search.Sent && v.Removed.Sent >= search.Answered;
+        bool IsRequired(Lifetime v) => v.Created.Acknowledged <= search.Sent && v.Removed.Sent >= search.Answered;
     }
 
-    private static List<RowVersion> Versions(Write[] writes)
+    /// <summary>The writes of a key must not overlap in time.</summary>
+    private static (List<Lifetime>, float[][] Vectors) Lifetimes(Ledger ledger, IVectors data)
     {
-        var latest = new Write?[writes.Select(write => write.End).DefaultIfEmpty().Max()];
-        var versions = new List<RowVersion>();
-        foreach (var write in writes.Append(new(0, latest.Length, null, double.PositiveInfinity, double.PositiveInfinity)))
+        var (lifetimes, rows, never) = (new List<Lifetime>(), new OrderedDictionary<long, int>(), new Write(double.PositiveInfinity));
+        foreach (var (key, latest) in ledger.Latest)
         {
-            for (var key = write.Start; key < write.End; key++)
+            var next = never;
+            for (var version = latest; version is not null; next = version.Write, version = version.Previous)
             {
-                if (latest[key] is { FirstRow: { } firstRow } previous)
+                if (version.Row is { } row)
                 {
-                    versions.Add(new(key, firstRow + key - previous.Start, previous, write));
+                    rows.TryAdd(row, rows.Count);
+                    lifetimes.Add(new(key, rows[row], version.Write, next));
                 }
-
-                latest[key] = write;
             }
         }
 
-        return versions;
+        return (lifetimes, [.. rows.Keys.Select(row => data.Of(row))]);
     }
 
     /// <summary>A row that one write created and another deleted or replaced.</summary>
-    private sealed record RowVersion(int Key, int Row, Write Created, Write Removed);
+    private sealed record Lifetime(long Key, int Vector, Write Created, Write Removed);
 
     /// <summary>All row versions by their distance from one query. They are sorted only as far as its searches read them.</summary>
-    private sealed class Ranking(List<RowVersion> versions, float[] distances)
+    private sealed class Ranking(List<Lifetime> versions, float[] distances)
     {
-        private readonly List<RowVersion> _sorted = [];
+        private readonly List<Lifetime> _sorted = [];
         private PriorityQueue<int, float>? _unsorted;
 
-        public float Distance(RowVersion version) => distances[version.Row % distances.Length];
+        public float Distance(Lifetime version) => distances[version.Vector];
 
-        public IEnumerable<RowVersion> NearestFirst()
+        public IEnumerable<Lifetime> NearestFirst()
         {
             _unsorted ??= new(Enumerable.Range(0, versions.Count).Select(i => (i, Distance(versions[i]))).ToArray());
             for (var rank = 0; rank < versions.Count; rank++)

@@ -4,7 +4,7 @@ using MiniMilvus.Import.Formats;
 using MiniMilvus.Import.Values;
 using ParquetSharp;
 
-namespace MiniMilvus.Freshness.Runbooks;
+namespace MiniMilvus.Experiments;
 
 /// <summary>Up to <paramref name="Count"/> rows of a file, evenly spaced among the first <paramref name="Among"/>.</summary>
 internal readonly record struct RowSample(long Count, long Among = 0)
