@@ -11,7 +11,7 @@ internal abstract class DocumentStore(Target server, Documents documents)
     public Target Server => server;
 
     /// <summary>Alternative ways to run a search, each named by its ef or "scan". The cheapest one with enough recall counts.</summary>
-    public virtual IReadOnlyList<string> Plans => ["default"];
+    public abstract IReadOnlyList<string> Plans { get; }
 
     protected Documents Data => documents;
 
@@ -39,6 +39,8 @@ internal abstract class DocumentStore(Target server, Documents documents)
     {
         private readonly Server _server = server;
 
+        public override IReadOnlyList<string> Plans => ["64", "128", "256"];
+
         private MilvusCollection Collection => _server.Writer.GetCollection(Table.Name);
 
         public override async Task LoadAsync()
@@ -62,6 +64,7 @@ internal abstract class DocumentStore(Target server, Documents documents)
             {
                 ConsistencyLevel = ConsistencyLevel.Strong,
                 OutputFields = { "text" },
+                ExtraParameters = { ["ef"] = plan },
                 Expression = filter.Key is null ? null
                     : $"metadata['{filter.Key}'] {(filter.IsRange ? ">=" : "==")} {JsonSerializer.Serialize(filter.ConstantOf(query))}",
             });

@@ -42,10 +42,11 @@ internal sealed class DocumentSweep(Report report, Documents documents, Document
         var chosen = new List<Setting>();
         foreach (var (server, filter) in among.SelectMany(_ => documents.Filters, (server, filter) => (server, filter)))
         {
+            var isInOrderOfCost = !server.Plans.Contains("scan");
             var plans = new List<(Setting Setting, double Cost)>();
             foreach (var setting in server.Plans.Select(plan => new Setting(server, filter, plan)))
             {
-                plans.Add((setting, server.Plans.Count == 1 ? 0 : await MeasureAsync(setting, replaces: false, s_window / 2)));
+                plans.Add((setting, isInOrderOfCost ? 0 : await MeasureAsync(setting, replaces: false, s_window / 2)));
             }
 
             var best = (plans[0].Setting, Recall: 0.0);
