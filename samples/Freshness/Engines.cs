@@ -155,7 +155,7 @@ internal sealed class Engines() : Experiment("engines", order: 10)
             "Freshness, and the cost of kill -9",
             "Rows are loaded, indexed and checkpointed first. Each write is followed by unfiltered searches until one reflects it. The "
             + "server is then killed and restarted at once, while the load continues. Log stores and a standby keep running.",
-            $"{samples.Of("lost_rows").Sum(s => s.Value):N0} rows were lost in {samples.Of("lost_rows").Count} crashes.",
+            $"Crashes that lost acknowledged writes: {samples.Of("lost_rows").Count(s => s.Value > 0)} of {samples.Of("lost_rows").Count}.",
             [
                 new("From the send until a search reflects it", new("median (ms)", IsLog: true), names,
                     [.. Prober.Kinds.Select(kind => new Bars(kind, setups.ConvertAll(s => s.Of("send_to_found_ms", kind).Median())))]),
@@ -163,8 +163,18 @@ internal sealed class Engines() : Experiment("engines", order: 10)
                     [.. s_costs.Select(cost => new Bars(cost.Label, setups.ConvertAll(s => s.Of(cost.Metric).Mean())))]),
             ])
         {
-            Subtitles = [$"{WritesPerSecond} one-row writes and {SearchesPerSecond} other searches per second. Shorter is better."],
-            Summaries = [table],
+            Subtitles =
+            [
+                $"{WritesPerSecond} one-row writes and {SearchesPerSecond} other searches per second. Shorter is better.",
+                .. Naming("Still not normal when the load ended", "never_normal"), .. Naming("Lost acknowledged writes", "lost_rows"),
+            ],
+            Summaries = [table.ConvertAll(row => row[..^4]), table.ConvertAll<string[]>(row => [row[0], .. row[^4..]])],
+        };
+
+        string[] Naming(string text, string metric) => labels.Where((_, i) => setups[i].Of(metric).Exists(s => s.Value > 0)).ToList() switch
+        {
+            [] => [],
+            var found => [$"{text}: {string.Join("; ", found)}."],
         };
     }
 }

@@ -61,15 +61,15 @@ public sealed class FreshnessProgramTests : IDisposable
     }
 
     /// <summary>Under root, PostgreSQL runs as another user, who may be unable to read its installation.</summary>
-    [LongFact("redis-server", "chroma", "pg_config")]
-    public async Task Other_engines_are_started_killed_and_audited()
+    [LongFact("redis-server", "pg_config")]
+    public async Task Other_engines_keep_their_rows_through_a_runbook()
     {
-        string[] targets = Environment.IsPrivilegedProcess ? ["redis-aof", "chroma"] : ["redis-aof", "chroma", "pgvector-standby"];
+        string[] targets = Environment.IsPrivilegedProcess ? ["redis-aof"] : ["redis-aof", "pgvector-standby"];
 
-        var (code, errors) = await RunAsync("--engines", "--quick", "--repeats", "1", "--targets", string.Join(',', targets));
+        var (code, errors) = await RunAsync("runbook", "expiry", "--window", "320", "--targets", string.Join(',', targets));
 
         Assert.True(code == 0, errors);
-        Assert.Equal(targets.Length, RunFiles.Read(Folder, "Freshness").Samples.Of("lost_rows").Count);
+        Assert.Equal(targets.Length, RunFiles.Read(Folder, "Runbook").Samples.Of("kill_s").Count);
     }
 
     [Fact]

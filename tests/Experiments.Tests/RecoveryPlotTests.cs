@@ -13,7 +13,7 @@ public sealed class RecoveryPlotTests
         var figures = new Replay().Plot(ReplaySamples(s_local)).ToList();
 
         Assert.Contains("the longest phase is \"index\"", figures[0].Finding, StringComparison.Ordinal);
-        Assert.Equal(["local", "3 [3, 3]", "0.75 [0.75, 0.75]", "20", "1.00"], figures[1].Table[1]);
+        Assert.Equal(["local", "3 [3, 3]", "20", "1.00"], figures[1].Table[1]);
     }
 
     [Fact]

@@ -52,8 +52,8 @@ internal sealed class Prober(Trial trial, TestCollection collection, IEnumerable
                 return probe;
             }
 
-            // A growing pause bounds the load of rows that are never found, and overstates a time by at most a quarter.
-            await Task.Delay(TimeSpan.FromSeconds(Math.Max(0.001, waited / 4)), ct);
+            // A growing pause bounds the load of rows that are never found. Timers are too coarse for the first milliseconds.
+            await Task.Delay(TimeSpan.FromSeconds(waited < 0.016 ? 0 : waited / 4), ct);
             waited = trial.Clock.Now - probe.Acknowledged;
         }
 

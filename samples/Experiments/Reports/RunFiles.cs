@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.IO.Compression;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -7,7 +8,7 @@ using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Experiments;
 
-/// <summary>Writes and reads <c>samples.csv</c> and <c>run.json</c>.</summary>
+/// <summary>Writes and reads <c>samples.csv</c> and <c>run.json</c>. The samples of a published run are compressed.</summary>
 internal static class RunFiles
 {
     private const int FormatVersion = 1;
@@ -56,6 +57,7 @@ internal static class RunFiles
         var (recordPath, samplesPath) = (Path.Combine(folder, RecordFile), Path.Combine(folder, SamplesFile));
         var (record, count) = ReadFile(recordPath, ReadRecord);
         Expect(record.Program == program, recordPath, $"a run of {program}", $"a run of {record.Program}");
+        samplesPath += !File.Exists(samplesPath) && File.Exists($"{samplesPath}.gz") ? ".gz" : "";
         var samples = ReadFile(samplesPath, ReadSamples);
         Expect(samples.Count == count, samplesPath, $"the {count} samples that {RecordFile} counts", $"{samples.Count}");
         return (record, samples);
@@ -68,7 +70,8 @@ internal static class RunFiles
         {
             return read(path);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or CsvFormatException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or CsvFormatException
+            or InvalidDataException)
         {
             throw MiniMilvusException.Invalid($"{path}: expected a readable, undamaged file, found an error: {Runner.Describe(e)}");
         }
@@ -88,7 +91,8 @@ internal static class RunFiles
     {
         var culture = CultureInfo.InvariantCulture;
         var options = new CsvReaderOptions { Separator = ',', HasHeader = false, PoolStrings = true, TrackLineNumbers = true };
-        using var csv = CsvReader.Create(File.OpenRead(path), options);
+        Stream file = File.OpenRead(path);
+        using var csv = CsvReader.Create(path is [.., 'g', 'z'] ? new GZipStream(file, CompressionMode.Decompress) : file, options);
         Expect(csv.Read() && csv.Current.ToArray().SequenceEqual(Header), path, $"the header {string.Join(',', Header)}", "none");
         var samples = new List<Sample>();
         while (csv.Read())

@@ -17,12 +17,7 @@ internal sealed class SampleProgram(
     public const int Violated = 1, BadInput = 2, Failed = 3, Interrupted = 130;
     private static readonly TimeSpan s_cleanUpTimeMax = TimeSpan.FromMinutes(2);
 
-    public IReadOnlyList<Experiment> Experiments { get; init; } =
-    [
-        .. Assembly.GetEntryAssembly()!.GetTypes().Where(type => type.IsSubclassOf(typeof(Experiment)) && !type.IsAbstract)
-            .Where(type => type.GetConstructor([]) is not null)
-            .Select(type => (Experiment)Activator.CreateInstance(type)!).OrderBy(experiment => experiment.Order),
-    ];
+    public IReadOnlyList<Experiment> Experiments { get; init; } = ExperimentsOf(Assembly.GetEntryAssembly()!);
 
     /// <summary>Checks the program's own options; throws if one is invalid.</summary>
     public Action<RunSettings> Validate { get; init; } = _ => { };
@@ -32,6 +27,12 @@ internal sealed class SampleProgram(
 
     /// <summary>The program's own subcommands.</summary>
     public Func<RunOptions, Command[]> Commands { get; init; } = _ => [];
+
+    public static List<Experiment> ExperimentsOf(Assembly assembly) =>
+    [
+        .. assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(Experiment)) && type.GetConstructor([]) is not null)
+            .Select(type => (Experiment)Activator.CreateInstance(type)!).OrderBy(experiment => experiment.Order),
+    ];
 
     public Task<int> RunAsync(string[] args)
     {

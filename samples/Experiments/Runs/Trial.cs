@@ -69,8 +69,12 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
 
         return isStable;
 
-        async Task<long> CompiledMethodsAsync() => JitInfo.GetCompiledMethodCount()
-            + (server is Server ? (long)(await server.ObserveAsync(ct)).GetValueOrDefault("compiled_methods") : 0);
+        async Task<long> CompiledMethodsAsync() => JitInfo.GetCompiledMethodCount() + server switch
+        {
+            OwnServer own => await own.GaugeAsync("dotnet.jit.compiled_methods", ct),
+            Server => (long)(await server.ObserveAsync(ct)).GetValueOrDefault("compiled_methods"),
+            _ => 0,
+        };
     }
 
     /// <summary>A new server with further settings. The experiment warms it up and disposes of it.</summary>
@@ -78,7 +82,9 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
     {
         settings = settings is null || !run.TakesSettings(setup.Backend) ? new Dictionary<string, string>() : settings;
         var fixedNames = experiment.Options is null ? settings.Keys : experiment.FixedSettings;
-        log.Changed(experiment, settings.ExceptBy(run.Set.Keys.Concat(run.Sweep.Keys).Except(fixedNames), s => s.Key).ToDictionary());
+        var given = run.Set.Keys.Concat(run.Sweep.Keys).ToList();
+        given.FindAll(fixedNames.Contains).ForEach(name => log.Note(name, $"does not apply to {experiment.Name}"));
+        log.Changed(experiment, settings.ExceptBy(given.Except(fixedNames), s => s.Key).ToDictionary());
         return servers.StartAsync(settings, fixedNames, ct);
     }
 

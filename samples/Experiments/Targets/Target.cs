@@ -81,10 +81,10 @@ internal abstract class Target(string? folder) : IAsyncDisposable
     }
 
     /// <summary>SIGKILL: no handler runs and nothing is flushed.</summary>
-    public virtual Task KillAsync()
+    public virtual async Task KillAsync()
     {
+        await (_process?.DisposeAsync().AsTask() ?? RunShellAsync("--stop-command", Run.StopCommand!));
         _isKilled = true;
-        return _process?.DisposeAsync().AsTask() ?? RunShellAsync("--stop-command", Run.StopCommand!);
     }
 
     /// <summary>Kills the server and restarts it on the same data. It is started again even if the run is interrupted meanwhile.</summary>
@@ -95,7 +95,7 @@ internal abstract class Target(string? folder) : IAsyncDisposable
         await OpenAsync(ct);
     }
 
-    /// <summary>Sends STOP, CONT or INT to the server's process.</summary>
+    /// <summary>Sends STOP or CONT to the server's process.</summary>
     public virtual void Signal(string name) => _process!.Signal(name);
 
     /// <summary>Creates an empty table with its index.</summary>
