@@ -15,7 +15,7 @@ internal sealed class Engines() : Experiment("engines", order: 10)
     public override IReadOnlyList<(string, string)> Columns =>
     [
         ("send_to_found_ms", "from when a write was due until an unfiltered search reflected it; the series is the kind of write"),
-        ("first_ann_hit, ever_found", "1 if the first search after the acknowledgment reflected the write; 1 if any did"),
+        ("first_KIND_hit, ever_found", "1 if the first search after the acknowledgment reflected the write; 1 if any did"),
         ("recall", "recall@10 of one search before the kill, against all acknowledged writes"),
         ("write_outage_s, search_outage_s", "the longest time without a successful request, from the kill on"),
         ("normal_s", $"from the kill to the first {NormalSeconds} s without errors, and with medians within {NormalFactor} times the old"),
@@ -144,7 +144,7 @@ internal sealed class Engines() : Experiment("engines", order: 10)
             [
                 name, .. Prober.Kinds.Select(kind => setup.Of("send_to_found_ms", kind).Median().Cell()),
                 setup.Of("send_to_found_ms").Percentile(99).Cell(),
-                $"{Format(100 * setup.Of("first_ann_hit").Mean()?.Value ?? double.NaN)}%",
+                $"{Format(100 * setup.FirstHits().Mean()?.Value ?? double.NaN)}%",
                 setup.Of("recall").Mean().Cell(), setup.Of("write_outage_s").Mean().Cell(), setup.Of("search_outage_s").Mean().Cell(),
                 (setup.Of("never_normal").Exists(s => s.Value > 0) ? "over " : "") + setup.Of("normal_s").Mean().Cell(),
                 $"{setup.Of("lost_rows").Sum(s => s.Value)}",

@@ -18,7 +18,7 @@ internal sealed class Visibility() : Experiment("visibility", order: 1)
         ("ack_ms", "from sending a one-row write to its acknowledgment"),
         ("send_to_found_ms", "from sending it to the end of the first unfiltered search that reflects it"),
         ("ack_to_found_ms", "from the acknowledgment to the end of that search"),
-        ("first_ann_hit", "1 if the first search after the acknowledgment reflected it"),
+        ("first_insert_hit, first_update_hit, first_delete_hit", "1 if the first search after the acknowledgment reflected it"),
         ("ever_found", "0 if no search did although a lookup does: a miss of the approximate index"),
         ("control_ann_ms", "Eventually only: the same search again, which has nothing to wait for"),
         ("achieved_rows_per_s", "achieved background load"),
@@ -67,7 +67,8 @@ internal sealed class Visibility() : Experiment("visibility", order: 1)
             + $"durable. The server also takes {ProbesPerSecond} probes/s and {PlottedRate:N0} rows/s of upserts.",
             "Median from the send of an insert: " + Medians(setups, "send_to_found_ms", "Strong") + " From the acknowledgment: "
             + Medians(setups, "ack_to_found_ms", "Strong") + " A search with nothing to wait for: "
-            + Medians(setups, "control_ann_ms", "Eventually"),
+            + Medians(setups, "control_ann_ms", "Eventually") + " Inserts that the first search found: "
+            + string.Join("; ", setups.Select(setup => $"{setup.Key.Label} {Hits(setup.FirstHits("Strong"))}")) + ".",
             [.. Prober.Kinds.SelectMany(kind => Distributions(setups, SeriesOf(ConsistencyLevel.Strong, kind)))]);
         yield return new Figure(
             "levels",
@@ -75,7 +76,7 @@ internal sealed class Visibility() : Experiment("visibility", order: 1)
             "Read as the previous figure. Session waits for the timestamp of the write. Bounded and Eventually do not wait, so the search "
             + "is repeated until it finds the row. Where the first search finds it, the right panel shows little more than search latency.",
             "Rows that the first Eventually search found: " + string.Join("; ", setups.Select(setup =>
-                $"{setup.Key.Label} {Hits(setup.Of("first_ann_hit", "Eventually"))}"))
+                $"{setup.Key.Label} {Hits(setup.FirstHits("Eventually"))}"))
             + ". Median from the acknowledgment at that level: " + Medians(setups, "ack_to_found_ms", "Eventually"),
             [.. Distributions(setups, "Session"), .. Distributions(setups, "Bounded"), .. Distributions(setups, "Eventually")])
         {
@@ -89,7 +90,7 @@ internal sealed class Visibility() : Experiment("visibility", order: 1)
                    select new[]
                    {
                        setup.Key.Label, level, send.Median().Cell(), send.Percentile(99).Cell(), ack.Median().Cell(),
-                       ack.Percentile(99).Cell(), Hits(setup.Of("first_ann_hit", level)),
+                       ack.Percentile(99).Cell(), Hits(setup.FirstHits(level)),
                    },
             ],
         };
@@ -109,7 +110,7 @@ internal sealed class Visibility() : Experiment("visibility", order: 1)
                     yield return string.Create(CultureInfo.InvariantCulture,
                         $"{cell.Key},{level},{visible.Count},{visible.Median()?.Value ?? double.NaN:F3},"
                         + $"{visible.Percentile(99)?.Value ?? double.NaN:F3},{visible.Max(s => s.Value):F3},"
-                        + $"{cell.Of("first_ann_hit", name).Average(s => s.Value):F3},"
+                        + $"{cell.FirstHits(name).Average(s => s.Value):F3},"
                         + $"{cell.Of("ack_ms", name).Median()?.Value ?? double.NaN:F3}");
                 }
             }

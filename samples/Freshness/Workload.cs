@@ -60,7 +60,7 @@ internal static class Workload
         if (probe is not null)
         {
             trial.Record(series, x, "ack_ms", (probe.Acknowledged - probe.Due) * 1000);
-            trial.Record(series, x, "first_ann_hit", probe.IsImmediate ? 1 : 0);
+            trial.Record(series, x, $"first_{probe.Kind}_hit", probe.IsImmediate ? 1 : 0);
             trial.Record(series, x, "ever_found", probe.Seen is null ? 0 : 1);
         }
 
@@ -70,6 +70,9 @@ internal static class Workload
             trial.Record(series, x, "ack_to_found_ms", (seen - probe.Acknowledged) * 1000);
         }
     }
+
+    public static List<Sample> FirstHits(this IEnumerable<Sample> samples, string? series = null) =>
+        [.. Prober.Kinds.SelectMany(kind => samples.Of($"first_{kind}_hit", series))];
 
     /// <summary>One line for each setup.</summary>
     public static List<Mark> Lines(this IEnumerable<Sample> samples, Func<IEnumerable<Sample>, Estimate?> estimate) =>

@@ -20,7 +20,7 @@ public sealed class PublishedRunTests : IDisposable
     [Fact]
     public void Plots_and_figures_of_the_manual_match_their_runs()
     {
-        var page = Regex.Replace(File.ReadAllText(Docs("experiments.md")), @"(?s)<!--run:(\S+) (\S+)-->.*?<!--end-->",
+        var page = Regex.Replace(File.ReadAllText(Docs("experiments.md")), @"(?s)<!--run:(\S+) (\S+?)-->.*?<!--end-->",
             marker => Generate(marker.Groups[1].Value, marker.Groups[2].Value));
 
         AssertFile("experiments.md", page);

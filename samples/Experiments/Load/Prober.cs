@@ -5,7 +5,7 @@ namespace MiniMilvus.Experiments;
 
 /// <summary>The times of one probed write, by the trial's clock.</summary>
 /// <param name="Seen">The end of the first search that reflected the write. Null if none did, which counts against recall.</param>
-internal sealed record Probe(long Key, double Due, double Acknowledged, double? Seen, bool IsImmediate);
+internal sealed record Probe(string Kind, long Key, double Due, double Acknowledged, double? Seen, bool IsImmediate);
 
 /// <summary>
 /// Measures freshness as an application meets it: writes a row, and repeats an unfiltered search for its vector until the result reflects
@@ -35,7 +35,7 @@ internal sealed class Prober(Trial trial, TestCollection collection, IEnumerable
         due += trial.Clock.Now - began;
         (key, timestamp) = kind == Insert ? await collection.InsertAsync(1, ct)
             : (key, await (kind == Update ? collection.UpsertAsync(key, 1, ct) : collection.DeleteAsync([key], ct)));
-        var probe = new Probe(key, due, trial.Clock.Now, Seen: null, IsImmediate: true);
+        var probe = new Probe(kind, key, due, trial.Clock.Now, Seen: null, IsImmediate: true);
         var isPromised = level is ConsistencyLevel.Strong or ConsistencyLevel.Session && !collection.Target.MayLag;
         var limit = isPromised ? WaitingSecondsMax : kind == Delete ? DeleteSecondsMax : LaggingSecondsMax;
         for (var waited = 0.0; (await collection.SearchNearAsync(key, level, timestamp, ct)).Contains(key) == (kind == Delete);)
