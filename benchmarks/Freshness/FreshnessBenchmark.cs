@@ -87,11 +87,7 @@ internal static class FreshnessBenchmark
         var began = Stopwatch.GetTimestamp();
         for (var i = 0; i < probes; i++)
         {
-            var ahead = TimeSpan.FromSeconds(i / (double)perSecond) - Stopwatch.GetElapsedTime(began);
-            if (ahead > TimeSpan.Zero)
-            {
-                await Task.Delay(ahead);
-            }
+            await Bench.WaitUntilAsync(began, i / (double)perSecond);
 
             running.Add(probe(i));
         }
@@ -156,11 +152,7 @@ internal static class FreshnessBenchmark
         {
             await collection.InsertAsync(Bench.Rows(rows, batch, source.Make(batch, (int)rows)), cancellationToken: CancellationToken.None);
             rows += batch;
-            var ahead = TimeSpan.FromSeconds(rows / (double)RowsPerSecond) - Stopwatch.GetElapsedTime(began);
-            if (ahead > TimeSpan.Zero)
-            {
-                await Task.Delay(ahead, CancellationToken.None);
-            }
+            await Bench.WaitUntilAsync(began, rows / (double)RowsPerSecond);
         }
 
         return rows;

@@ -1,4 +1,5 @@
 using System.Numerics.Tensors;
+using static MiniMilvus.Benchmarks.Measuring.Vectors;
 
 namespace MiniMilvus.Benchmarks.IndexAlone;
 
@@ -32,16 +33,5 @@ internal sealed class IndexMaker(Random maps, Random rows, int dimension = Index
         }
 
         return made;
-    }
-
-    private static float[] Gaussian(Random random, int count, double scale)
-    {
-        var values = new float[count];
-        for (var i = 0; i < count; i++)
-        {
-            values[i] = (float)(scale * Math.Sqrt(-2 * Math.Log(1 - random.NextDouble())) * Math.Cos(2 * Math.PI * random.NextDouble()));
-        }
-
-        return values;
     }
 }

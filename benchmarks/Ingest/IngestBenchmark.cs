@@ -23,7 +23,9 @@ internal static class IngestBenchmark
     public static async Task RunAsync(Report report)
     {
         var folder = Bench.NewFolder("ingest");
-        var raw = RawDisk.Throughput(folder, Batch * Bench.Dim * 4, 200) * 1e6 / (Bench.Dim * 4);
+        var file = Path.Combine(Directory.CreateDirectory(folder).FullName, "raw");
+        var raw = Bench.Median(Enumerable.Range(0, 3).Select(_ => Wal.RawLog.Preallocated(file, Batch * Bench.Dim * 4, 200)))
+            * 1e6 / (Bench.Dim * 4);
         await using var server = await ServerProcess.StartAsync(folder);
         using var client = server.Connect();
         var collection = await Bench.CollectionAsync(client, "ingest");

@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using MiniMilvus.Client;
+using MiniMilvus.Experiments;
 
 namespace MiniMilvus.Benchmarks.Measuring;
 
@@ -30,19 +32,12 @@ internal static class Bench
     ];
 
     /// <summary>Inserts all rows with the ids 0, 1, … in batches, so many on their way.</summary>
-    public static async Task FillAsync(MilvusCollection collection, float[] values, int batch, int inFlight, int dimension = Dim)
-    {
-        var rows = values.Length / dimension;
-        var next = -1;
-        await Task.WhenAll(Enumerable.Range(0, inFlight).Select(async _ =>
-        {
-            for (var i = Interlocked.Increment(ref next); (long)i * batch < rows; i = Interlocked.Increment(ref next))
-            {
-                var (from, count) = (i * batch, Math.Min(batch, rows - (i * batch)));
-                await collection.InsertAsync(Rows(from, count, values[(from * dimension)..((from + count) * dimension)], dimension));
-            }
-        }));
-    }
+    public static Task FillAsync(MilvusCollection collection, float[] values, int batch, int inFlight, int dimension = Dim) =>
+        Target.InBatchesAsync(0, values.Length / dimension, batch, inFlight, keys => collection.InsertAsync(
+            Rows(keys[0], keys.Length, values.AsSpan((int)keys[0] * dimension, keys.Length * dimension).ToArray(), dimension)));
+
+    public static Task WaitUntilAsync(long began, double seconds) =>
+        Task.Delay(TimeSpan.FromSeconds(Math.Max(0, seconds - Stopwatch.GetElapsedTime(began).TotalSeconds)));
 
     public static double Percentile(List<double> values, double share)
     {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using MiniMilvus.Client;
+using MiniMilvus.Experiments;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.Measuring;
@@ -77,11 +78,7 @@ internal sealed class ServerProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>The most memory that the process has had (Linux: VmHWM).</summary>
-    public long PeakWorkingSet =>
-        1024 * long.Parse(
-            File.ReadLines($"/proc/{Id}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal)).Split(
-                ' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture);
+    public long PeakWorkingSet => checked((long)new ProcessTree(Id).PeakBytes);
 
     /// <summary>
     /// What the process has caused so far (Linux: /proc/PID/io). Storage bytes are those of pages written or read at the storage layer;
@@ -94,10 +91,7 @@ internal sealed class ServerProcess : IAsyncDisposable
         return (lines["write_bytes"], lines["read_bytes"], lines["syscw"], lines["syscr"]);
     }
 
-    /// <summary>The bytes passed to write calls (Linux: wchar). Storage bytes count whole cached pages, which can be megabytes.</summary>
-    public long BytesWritten => long.Parse(
-        File.ReadLines($"/proc/{Id}/io").First(l => l.StartsWith("wchar:", StringComparison.Ordinal))["wchar:".Length..],
-        CultureInfo.InvariantCulture);
+    public long BytesWritten => checked((long)new ProcessTree(Id).WrittenBytes);
 
     public async Task<double> MetricAsync(string name)
     {

@@ -29,12 +29,12 @@ internal sealed class Vectors(int dim, int seed)
         return made;
     }
 
-    public static float[] Gaussian(Random random, int count)
+    public static float[] Gaussian(Random random, int count, double scale = 1)
     {
         var values = new float[count];
         for (var i = 0; i < count; i++)
         {
-            values[i] = (float)(Math.Sqrt(-2 * Math.Log(1 - random.NextDouble())) * Math.Cos(2 * Math.PI * random.NextDouble()));
+            values[i] = (float)(scale * Math.Sqrt(-2 * Math.Log(1 - random.NextDouble())) * Math.Cos(2 * Math.PI * random.NextDouble()));
         }
 
         return values;

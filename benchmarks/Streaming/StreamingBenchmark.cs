@@ -134,11 +134,7 @@ internal sealed class StreamingBenchmark(
                 samples.Add((_rows.Count, [.. await SearchAsync(0, RecallQueries, ConsistencyLevel.Strong)]));
             }
 
-            var ahead = TimeSpan.FromSeconds(inserted / perSecond) - Stopwatch.GetElapsedTime(began);
-            if (ahead > TimeSpan.Zero)
-            {
-                await Task.Delay(ahead);
-            }
+            await Bench.WaitUntilAsync(began, inserted / perSecond);
         }
 
         var rate = inserted / Stopwatch.GetElapsedTime(began).TotalSeconds;

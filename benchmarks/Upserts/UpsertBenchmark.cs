@@ -80,11 +80,7 @@ internal static class UpsertBenchmark
             for (var written = 0; !stop.IsCancellationRequested; written += SteadyBatch)
             {
                 await WriteAsync(write, isUpsert, firstId + written, vectors);
-                var ahead = TimeSpan.FromSeconds(written / SteadyRate) - Stopwatch.GetElapsedTime(began);
-                if (ahead > TimeSpan.Zero)
-                {
-                    await Task.Delay(ahead);
-                }
+                await Bench.WaitUntilAsync(began, written / SteadyRate);
             }
         });
         var latencies = new List<double>();

@@ -41,9 +41,9 @@ internal static class WalLatency
             "ack to a tailing reader in the process, p50", Bench.Median(tail), "us", 100, Bench.Median(lone), "lone append, p50"));
     }
 
-    private static async Task<List<double>> AppendAsync(ILogWriter writer, int count)
+    public static async Task<List<double>> AppendAsync(ILogWriter writer, int count, int bytes = 4096)
     {
-        var entry = new byte[4096];
+        var entry = new byte[bytes];
         var times = new List<double>(count);
         for (var i = 0; i < count; i++)
         {

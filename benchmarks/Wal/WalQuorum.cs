@@ -159,16 +159,5 @@ internal static class WalQuorum
             "quorum, a store is killed under load: longest pause of acks", longest.TotalMilliseconds, "ms", 500, null, ""));
     }
 
-    private static async Task<List<double>> AppendAsync(ILogWriter writer, int count)
-    {
-        var (entry, times) = (new byte[1024], new List<double>(count));
-        for (var i = 0; i < count; i++)
-        {
-            var began = Stopwatch.GetTimestamp();
-            await (await writer.EnqueueAsync(entry, CancellationToken.None)).Durable;
-            times.Add(Stopwatch.GetElapsedTime(began).TotalMicroseconds);
-        }
-
-        return times;
-    }
+    private static Task<List<double>> AppendAsync(ILogWriter writer, int count) => WalLatency.AppendAsync(writer, count, bytes: 1024);
 }

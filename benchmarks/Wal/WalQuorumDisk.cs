@@ -38,8 +38,7 @@ internal static class WalQuorumDisk
                 lone.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
             }
 
-            var ahead = next - Stopwatch.GetElapsedTime(began);
-            await Task.Delay(ahead > TimeSpan.Zero ? ahead : TimeSpan.Zero);
+            await Bench.WaitUntilAsync(began, next.TotalSeconds);
         }
 
         var name = $"quorum, {time.TotalMinutes:0.#} minutes at {BytesPerSecond / 1e6:0} MB/s: the most that a store kept";
