@@ -84,7 +84,7 @@ internal static class Report
             {
                 foreach (var figure in experiment.Plot(own))
                 {
-                    var svg = FigureSvg.Render(figure, Footnotes(own, runs));
+                    var svg = FigureSvg.Render(figure, Footnotes(experiment, own, runs));
                     File.WriteAllText(Path.Combine(folder, $"{figure.Name}.svg"), svg);
                     plots.Add((figure, $"<figure>\n{svg}<figcaption>{Html.Element("p", figure.Finding, "finding")}"
                         + $"{Html.Element("p", figure.Caption, "soft")}</figcaption></figure>\n{Html.Table(figure.Table)}"
@@ -137,12 +137,13 @@ internal static class Report
             + $"commit {string.Concat(record.Commit.Take(8))}");
     }
 
-    private static IEnumerable<string> Footnotes(List<Sample> samples, RunRecord[] runs)
+    private static IEnumerable<string> Footnotes(Experiment experiment, List<Sample> samples, RunRecord[] runs)
     {
         var repeats = samples.Max(s => s.Repeat);
         foreach (var conditions in runs.Select(run => string.Join("; ",
         [
-            $"{repeats} {(repeats == 1 ? "repeat" : "repeats")} on {run.Machine.Cores} cores", run.Conditions,
+            $"{repeats} {(repeats == 1 ? "repeat" : "repeats")} on {run.Machine.Cores} cores",
+            .. experiment.Options is [] ? [] : new[] { run.Conditions },
             .. run.ExperimentSettings.GetValueOrDefault(samples[0].Experiment, []).Select(setting => setting.Split('=', 2))
                 .GroupBy(pair => pair[0], (name, pairs) => $"{name}={string.Join(',', pairs.Select(pair => pair[^1]))}"),
         ])).Distinct())
