@@ -25,6 +25,7 @@ public sealed class PublishedRunTests : IDisposable
 
         AssertFile("experiments.md", page);
         Assert.All(Directory.GetDirectories(Docs("runs")), run => Assert.Contains($"<!--run:{Path.GetFileName(run)} ", page));
+        Assert.All(Directory.GetFiles(Docs("images/experiments")), svg => Assert.Contains($" {Path.GetFileName(svg)[..^4]}-->", page));
     }
 
     private static string Docs(string path) => Path.Combine(Tools.Root, "docs", path);
