@@ -172,7 +172,7 @@ public sealed class ObjectCheck
             : null;
 
     /// <summary>What the catalog's segments and delete files stand on.</summary>
-    private static HashSet<string> Named(MetaRange? known)
+    internal static HashSet<string> Named(MetaRange? known)
     {
         var named = new HashSet<string>(StringComparer.Ordinal);
         foreach (var entry in known?.Entries ?? [])

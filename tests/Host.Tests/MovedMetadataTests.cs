@@ -34,7 +34,7 @@ public sealed class MovedMetadataTests : IDisposable
             {
                 _bucket.StoresMarkBeforeFailing = isStored;
                 await Assert.ThrowsAsync<OperationCanceledException>(() => MoveAsync(OptionsFor(from), to));
-                await AssertRejectedAsync(OptionsFor(isStored ? to : from), "the move of the metadata to");
+                await AssertRejectedAsync(OptionsFor(isStored ? to : from), "the move to");
             }
 
             _bucket.StoresMarkBeforeFailing = null;

@@ -53,7 +53,7 @@ public sealed class MetadataMoverTests
                     Assert.False(inSource is null && inTarget is null, $"both copies are usable after kills at {first} and {second}");
                     if (inSource is not null && inTarget is not null)
                     {
-                        Assert.Contains("repeat `minimilvus move-metadata", inTarget, StringComparison.Ordinal);
+                        Assert.Contains("repeat `minimilvus move --to", inTarget, StringComparison.Ordinal);
                         return null;
                     }
 

@@ -122,9 +122,13 @@ internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> req
 
     private async ValueTask CommitIndexAsync(CommitIndex commit, CancellationToken ct) =>
         await UpdateSegmentAsync(commit.Channel.Collection, commit.Segment, await _fence.OfAsync(commit, ct), stored =>
-            stored is not { State: SegmentState.Flushed } || stored.Indexes.Any(i => i.IndexId == commit.Index.IndexId)
-                ? stored
-                : stored with { Indexes = stored.Indexes.Add(commit.Index) }, ct);
+            stored is not { State: SegmentState.Flushed } ? stored
+            : stored.Indexes.FirstOrDefault(i => i.IndexId == commit.Index.IndexId) switch
+            {
+                null => stored with { Indexes = stored.Indexes.Add(commit.Index) },
+                { AwaitsCold: true } moved => stored with { Indexes = stored.Indexes.Replace(moved, commit.Index) },
+                _ => stored,
+            }, ct);
 
     private async ValueTask UpdateSegmentAsync(
         CollectionId collection, SegmentId segment, ImmutableArray<MetaCompare> fence, Func<SegmentRecord?, SegmentRecord?> change,

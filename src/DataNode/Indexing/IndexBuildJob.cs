@@ -49,25 +49,30 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             using var columnOwner = view;
             var (built, cold) = await BuildFilesAsync(reader, column, missing, ct);
             using var owner = built.Owner;
-            var file = await compute.RunAsync(
+            var file = missing.Moved is not null ? default : await compute.RunAsync(
                 () => IndexFile.EncodePieces(index.Id, reader.Indexed(index.Field), built.Pieces ?? [built.Content]), ct);
             var rows = (int)segment.Rows;
 
             using var upload = live.Begin();
             var attempt = upload.SetNumber(await lease.AllocateIdAsync(ct));
-            var path = ObjectPaths.IndexFile(segment.Collection, segment.Partition, segment.Id, index.Id, attempt);
-            await objects.PutAsync(path, file, PutCondition.Always, ct);
+            var path = missing.Moved?.Path ?? ObjectPaths.IndexFile(segment.Collection, segment.Partition, segment.Id, index.Id, attempt);
+            var record = new SegmentIndexRecord(index.Id, index.Field, path, missing.Moved?.Bytes ?? file.Length);
+            if (missing.Moved is null)
+            {
+                await objects.PutAsync(path, file, PutCondition.Always, ct);
+            }
+
             owner?.Dispose(); // Before a query node maps the file.
             view.Dispose();
-            var record = new SegmentIndexRecord(index.Id, index.Field, path, file.Length);
             if (!cold.File.IsEmpty)
             {
+                // A fork may write the cold index of a moved file too, with the same content.
                 await objects.PutAsync(ObjectPaths.ColdIndexOf(path), new ReadOnlySequence<byte>(cold.File), PutCondition.Always, ct);
                 record = record with { ColdHeadBytes = cold.HeadBytes, ColdBytes = cold.File.Length };
             }
 
             await lease.CommitAsync(new CommitIndex(segment.Channel, lease.Term, segment.Id, record), ct);
-            Log.IndexBuilt(log, segment.Id, index.Id, rows, built.ReusedRows, file.Length);
+            Log.IndexBuilt(log, segment.Id, index.Id, rows, built.ReusedRows, record.Bytes);
             metrics.IndexBuilt(time.GetElapsedTime(startedAt));
             metrics.InsertedIntoGraph(missing.Format.Options.HasFlag(TuningOptions.Ef) ? rows - built.ReusedRows : 0);
             if (stations.IsEnabled)
@@ -116,6 +121,11 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         var cold = options.WritesColdIndexes && (options.WritesSmallColdIndexes || ColdIndexBuilder.Serves(source))
             ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
             : default;
+        if (missing.Moved is not null)
+        {
+            return (new BuiltIndex(default, ReusedRows: source.Count), cold);
+        }
+
         var finder = new ReusableGraphFinder(catalog, objects, growing, compute, log, index, HnswOptions.Of(kind));
         build = build with
         {

@@ -12,6 +12,9 @@ internal sealed record MissingIndex(ChannelLease Lease, CollectionRecord Collect
 
     public IndexFormat Format => IndexFormat.Of(Field, Index)!;
 
+    /// <summary>The index file, if only its cold index is missing.</summary>
+    public SegmentIndexRecord? Moved => FindMoved(Segment, Index);
+
     /// <summary>
     /// The relative time and memory cost of the build: rows times dimensions. Sparse vectors and text have no dimension, so their element
     /// count is estimated as the segment's size divided by 8 bytes.
@@ -25,4 +28,7 @@ internal sealed record MissingIndex(ChannelLease Lease, CollectionRecord Collect
     public static bool IsMissing(CollectionSchema schema, SegmentRecord segment, IndexRecord index) =>
         !segment.IsSmall && segment.Indexes.All(i => i.IndexId != index.Id)
         && schema.Find(index.Field) is { } field && field.Since <= segment.SchemaVersion && IndexFormat.Of(field, index) is not null;
+
+    public static SegmentIndexRecord? FindMoved(SegmentRecord segment, IndexRecord index) =>
+        segment.Indexes.FirstOrDefault(i => i.IndexId == index.Id && i.AwaitsCold);
 }

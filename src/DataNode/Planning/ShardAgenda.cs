@@ -186,8 +186,8 @@ internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProv
             AwaitsCount = isCountDue && dead.Last is null,
             IsCompactable = IsCompactable(view, segment),
             MissingIndexes = [.. view.Collection.AllIndexes().Where(i =>
-                !segment.IsDamaged && MissingIndex.IsMissing(view.Collection.Schema, segment, i)
-                && Backoff.Allows(segment.ManifestPath, i.Id))],
+                (MissingIndex.IsMissing(view.Collection.Schema, segment, i) || MissingIndex.FindMoved(segment, i) is not null)
+                && !segment.IsDamaged && Backoff.Allows(segment.ManifestPath, i.Id))],
         };
     }
 

@@ -12,23 +12,25 @@ using MiniMilvus.Storage.Progress;
 
 namespace MiniMilvus.Engine.Wiring;
 
-/// <summary>Opens the stores for a move or a repair of the metadata as a coordinator does, which excludes a server.</summary>
+/// <summary>Opens the stores for a move, or a repair of the metadata, as a coordinator does, which excludes a server.</summary>
 internal sealed class MetadataStores(
     HostOptions options, ServerHooks hooks, OwnedResources resources, TextWriter output, TimeProvider time) : IMetadataStores
 {
     private readonly Dictionary<MetadataStoreKind, StoreOpener> _opened = [];
     private MetadataStoreKind _source;
+    private bool _movesData;
 
     private string Folder => Path.Combine(Path.GetFullPath(options.DataFolder), "meta");
+
+    private HostOptions Remote => options with { StorageType = StorageType.Remote };
 
     /// <param name="options">The settings of the server before the move.</param>
     public static async Task MoveAsync(
         HostOptions options, MetaType to, ServerHooks hooks, TextWriter output, TimeProvider time, CancellationToken ct)
     {
-        if (options.StorageType == StorageType.Local && to == MetaType.Bucket)
+        if (options.StorageType == StorageType.Local && to == MetaType.Bucket && options.Minio == new MinioOptions())
         {
-            throw MiniMilvusException.Invalid("--to bucket requires the server's --storageType remote and bucket settings. "
-                + "To move a database from a local folder to a bucket, use backup and restore");
+            throw MiniMilvusException.Invalid("--to bucket requires the bucket's settings, such as --minio.address and --minio.bucketName");
         }
 
         if (options.StorageType == StorageType.Local && !Directory.Exists(Path.Combine(options.DataFolder, "objects")))
@@ -38,7 +40,16 @@ internal sealed class MetadataStores(
 
         await using var resources = new OwnedResources();
         var alone = options with { Roles = Roles.All, Coordinator = options.Coordinator with { EnableActiveStandby = false } };
-        await new MetadataStores(alone, hooks, resources, output, time).MoveAsync(KindOf(to), ct);
+        MetadataStores Stores(HostOptions settings) => new(settings, hooks, resources, output, time);
+        var local = alone with
+        {
+            StorageType = StorageType.Local,
+            MetaType = options.MetaType == MetaType.Etcd ? MetaType.Etcd : MetaType.Embedded,
+        };
+        if (to != MetaType.Bucket || !await Stores(local).TryMoveFolderAsync(options.StorageType, ct))
+        {
+            await Stores(to == MetaType.Bucket ? alone with { StorageType = StorageType.Remote } : alone).MoveAsync(KindOf(to), ct);
+        }
     }
 
     /// <summary>Applies a repair, unless the metadata has changed since the revision that it was planned on.</summary>
@@ -62,15 +73,22 @@ internal sealed class MetadataStores(
     {
         MetadataStoreKind.Folder => $"folder {Folder}",
         MetadataStoreKind.Etcd => $"etcd {string.Join(',', options.Etcd.Endpoints)} with root path '{options.Etcd.RootPath}'",
-        _ => options.DataPlace,
+        _ => Remote.DataPlace,
     };
 
     public async Task<IMetaStore> OwnAsync(MetadataStoreKind kind, CancellationToken ct)
     {
         await output.WriteLineAsync($"locking {NameOf(kind)}");
-        var stores = _opened[kind] = Open(options with { MetaType = Enum.GetValues<MetaType>().Single(type => KindOf(type) == kind) });
-        return kind == MetadataStoreKind.Bucket ? await OwnBucketAsync(stores, ct)
-            : await stores.OpenMetaAsync(remote: () => throw new InvalidOperationException("a coordinator opens its own store"), ct);
+        var type = Enum.GetValues<MetaType>().Single(type => KindOf(type) == kind);
+        var stores = _opened[kind] = Open((kind == MetadataStoreKind.Bucket ? Remote : options) with { MetaType = type });
+        if (kind == MetadataStoreKind.Bucket)
+        {
+            return await OwnBucketAsync(stores, ct);
+        }
+
+        var meta = await stores.OpenMetaAsync(remote: () => throw new InvalidOperationException("a coordinator opens its own store"), ct);
+        await (_movesData ? stores.OwnAsync("logs", ct) : Task.CompletedTask); // A streaming node can outlive its coordinator.
+        return meta;
     }
 
     public async Task RequireCurrentAsync(MetadataStoreKind kind, IMetaStore meta, CancellationToken ct)
@@ -99,13 +117,44 @@ internal sealed class MetadataStores(
             ? MetadataStoreKind.Bucket
             : KindOf(options.MetaType);
 
+    private static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1;
+
+    /// <summary>Returns false if the data is already in the bucket, so that at most the metadata must move.</summary>
+    /// <param name="given">Users pass the storage type of either side.</param>
+    private async Task<bool> TryMoveFolderAsync(StorageType given, CancellationToken ct)
+    {
+        if (!Directory.Exists(Path.Combine(options.DataFolder, "objects")))
+        {
+            return false;
+        }
+
+        var (source, target) = (Open(options), Open(Remote));
+        var files = await source.ConnectAsync(mayCreate: false, ct);
+        await target.ConnectAsync(mayCreate: true, ct);
+        var bucket = RetryingObjectStore.ForReaders(target.Counter!, time); // Without the guard, which expects logs to be written in order.
+        var (own, there) = (await DeploymentMark.FindAsync(files, ct), await DeploymentMark.FindAsync(bucket, ct));
+
+        // A deployment on etcd and a bucket does not use its folder, which may therefore hold any other database.
+        if (there is { IsInactive: false }
+            && ((own is { IsInactive: true } && own.Id == there.Id) || (given, options.MetaType) is (StorageType.Remote, MetaType.Etcd)))
+        {
+            return false;
+        }
+
+        (_source, _movesData) = (KindOf(options.MetaType), true);
+        var mover = new MetadataMover(bucket, target.Place, this) { Folder = new(source.Disk!, files, bucket, target.Place, output, time) };
+        await mover.MoveAsync(_source, MetadataStoreKind.Bucket, NewId(), ct);
+        await output.WriteLineAsync($"the database is now in {target.Place}; {source.Place} is retired");
+        await output.WriteLineAsync("start the server with these settings and --storageType remote, without --metaType");
+        return true;
+    }
+
     private async Task MoveAsync(MetadataStoreKind to, CancellationToken ct)
     {
         var stores = Open(options);
         var objects = await stores.ConnectAsync(mayCreate: false, ct);
         _source = await FindAsync(objects, ct);
-        var id = (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1;
-        var hasMoved = await new MetadataMover(objects, stores.Place, this).MoveAsync(_source, to, id, ct);
+        var hasMoved = await new MetadataMover(objects, stores.Place, this).MoveAsync(_source, to, NewId(), ct);
         await output.WriteLineAsync($"the metadata is {(hasMoved ? "now" : "already")} in {NameOf(to)}");
         await output.WriteLineAsync(to == MetadataStoreKind.Etcd ? "start the server with these settings and --metaType etcd"
             : options.ChosenMetaType is { } chosen && KindOf(chosen) != to ? "start the server with these settings, but without --metaType"
@@ -133,7 +182,7 @@ internal sealed class MetadataStores(
         {
             IsAlive = ProcessMark.IsAlive,
             FoundAlive = holder =>
-                throw MiniMilvusException.Conflict(ErrorReason.NotReady, $"{options.DataPlace} is in use by {holder}; stop it first"),
+                throw MiniMilvusException.Conflict(ErrorReason.NotReady, $"{Remote.DataPlace} is in use by {holder}; stop it first"),
         };
         return resources.Add(await BucketMetaStore.OpenAsync(journal, owner, time, ct));
     }

@@ -294,7 +294,7 @@ internal sealed class StoreOpener(
         }
     }
 
-    private async Task<IOwnership> OwnAsync(string folder, CancellationToken ct)
+    public async Task<IOwnership> OwnAsync(string folder, CancellationToken ct)
     {
         if (_disk is RealDisk disk && !options.AllowUnlockedDataFolder)
         {

@@ -5,25 +5,26 @@ using MiniMilvus.Engine.Wiring;
 
 namespace MiniMilvus.Host.Cli;
 
-/// <content>Moving the metadata to another store.</content>
+/// <content>Moving a folder to a bucket, or the metadata to another store.</content>
 internal static partial class CommandLine
 {
-    private static Command MoveMetadata(Func<ParseResult, Settings> load)
+    private static Command Move(Func<ParseResult, Settings> load)
     {
         var to = new Option<string>("--to")
         {
-            Description = "The new store: folder (see --data), etcd (see --etcd.endpoints) or bucket",
+            Description = "bucket moves everything; folder (see --data) and etcd (see --etcd.endpoints) move the metadata",
             HelpName = "folder|etcd|bucket",
             Required = true,
         };
         var move = new Command(
-            "move-metadata",
-            "Move the metadata of a stopped deployment to another store. Pass the server's current settings. "
-            + "If the command is interrupted, repeat it. Exit codes: 0 success; 1 the server is running; "
-            + "2 invalid arguments, source or target; 3 a store is unreachable")
+            "move",
+            "Move a stopped database from its folder to a bucket, or only its metadata to another store. Pass the server's current "
+            + "settings and those of the target. If the command is interrupted, repeat it. Exit codes: 0 success; "
+            + "1 the server is running, or data is damaged; 2 invalid arguments, source or target; 3 a store is unreachable")
         {
             to,
         };
+        move.Aliases.Add("move-metadata");
         move.TreatUnmatchedTokensAsErrors = false;
         move.SetAction((parsed, ct) => GuardAsync(async () =>
         {

@@ -8,7 +8,7 @@ namespace MiniMilvus.Host.Cli;
 
 /// <summary>
 /// The verbs of <c>minimilvus</c>: run (the default), config, tail, inspect, verify, doctor, repair, backup, restore, fork,
-/// move-metadata and remove-log-store.
+/// move and remove-log-store.
 /// </summary>
 internal static partial class CommandLine
 {
@@ -186,7 +186,7 @@ internal static partial class CommandLine
         root.Add(Backup(Load));
         root.Add(Restore(Load));
         root.Add(Fork(Load));
-        root.Add(MoveMetadata(Load));
+        root.Add(Move(Load));
         root.Add(RemoveLogStore(Load));
         root.Add(Cluster(Load, settings));
         root.TreatUnmatchedTokensAsErrors = false;

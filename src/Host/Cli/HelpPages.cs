@@ -27,7 +27,7 @@ internal static class HelpPages
         ["minimilvus backup"] = ("books --data ./minimilvus-data --to ./books-backup", Storage),
         ["minimilvus restore"] = ("--from ./books-backup --address 127.0.0.1:19530 --collection books_2", ""),
         ["minimilvus fork"] = ("books --at now --to books_copy --address 127.0.0.1:19530", ""),
-        ["minimilvus move-metadata"] = ("--to bucket --config production.json", "--data"),
+        ["minimilvus move"] = ("--to bucket --config production.json", "--data"),
         ["minimilvus remove-log-store"] = ("STORE_ID --address 127.0.0.1:19530", ""),
         ["minimilvus cluster"] = ("up --data ./cluster-data", ""),
         ["minimilvus cluster up"] = ("--demo --data ./cluster-data", "--data --grpc-port --http-port --log-level"),

@@ -59,7 +59,7 @@ internal static class StoreFindings
 
     public static HealthFinding OfLocalMetadata(string folder, string target) => HealthFinding.Warning(
         "metadata store", $"the bucket cannot be read without {folder}", "metadata that survives this machine",
-        $"stop the server and run minimilvus move-metadata --to {target}");
+        $"stop the server and run minimilvus move --to {target}");
 
     public static IEnumerable<HealthFinding> OfMembers(IReadOnlyList<EtcdMember> members)
     {

@@ -21,11 +21,18 @@ namespace MiniMilvus.Maintenance.Moving;
 //
 // Step 3 decides the move, because the source's ownership fences it: a frozen process cannot retire a source that is served again.
 // Step 4 invalidates backups of the source. Every mark has the current cluster version, which earlier releases reject.
+//
+// If the data moves too, from a folder to a bucket, step 2 first copies the logs and files, and step 4 first retires the folder's own
+// deployment.json. Until then, the bucket's is only a reservation.
 
 /// <summary>Moves a deployment's metadata to another store. Repeating an interrupted move finishes it.</summary>
-/// <param name="place">The object store, as messages name it.</param>
+/// <param name="objects">The storage after the move.</param>
+/// <param name="place">That storage, as messages name it.</param>
 internal sealed class MetadataMover(IObjectStore objects, string place, IMetadataStores stores)
 {
+    /// <summary>Null if the data is already in the storage.</summary>
+    public FolderCopy? Folder { get; init; }
+
     public static MiniMilvusException WrongSource(string problem) =>
         MiniMilvusException.Invalid($"{problem}. Nothing was moved: --metaType and --data must say where the metadata is now");
 
@@ -33,14 +40,14 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
     /// <returns>False if the metadata was already there.</returns>
     public async Task<bool> MoveAsync(MetadataStoreKind from, MetadataStoreKind to, long id, CancellationToken ct)
     {
-        var stored = await ReadStoredAsync(ct);
+        var stored = await ReadSourceAsync(ct);
         if (stored.Move?.To == to || from == to)
         {
             return await ActivateAsync(await stores.OwnAsync(to, ct), ct);
         }
 
         var source = await stores.OwnAsync(from, ct);
-        stored = await ReadStoredAsync(ct); // Another move may have finished before this one became the owner.
+        stored = await ReadSourceAsync(ct); // Another move may have finished before this one became the owner.
         var known = await DeploymentMark.FindAsync(source, ct);
         if (known?.Id == stored.Id && known.Move is { State: CopyState.Retired } decided && decided.Number > (stored.Move?.Number ?? 0))
         {
@@ -51,11 +58,12 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
         }
 
         await stores.RequireCurrentAsync(from, source, ct);
+        await (Folder?.RequireMovableAsync(await ReadKeysAsync(source, ct), ct) ?? Task.CompletedTask);
         var target = await stores.OwnAsync(to, ct);
         var move = new MetadataMove((known?.Move?.Number ?? 0) + 1, id, to, stores.NameOf(to), CopyState.Incoming);
         await RequireVacantAsync(target, move.Place, stored, ct);
         await MarkAsync(target, stored, move, ct);
-        await CopyAsync(source, target, id, ct);
+        await CopyAsync(await ExportAsync(source, Encode(stored, move), ct), target, id, ct);
         await MarkAsync(source, stored, move with { State = CopyState.Retired }, ct);
         return await FinishAsync(target, stored, move, ct);
     }
@@ -74,11 +82,31 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
         }
     }
 
-    private static async Task CopyAsync(IMetaStore source, IMetaStore target, long id, CancellationToken ct)
+    private async Task<MetaRange> ExportAsync(IMetaStore source, byte[] reservation, CancellationToken ct)
+    {
+        var keys = await ReadKeysAsync(source, ct);
+        if (Folder is null)
+        {
+            return keys;
+        }
+
+        try
+        {
+            await Folder.CopyAsync(keys, reservation, ct);
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
+        {
+            throw MiniMilvusException.Corrupted($"{e.Message}. The folder is still in use; run `minimilvus verify` on it", e);
+        }
+
+        return new MetaRange([.. keys.Entries.Select(FolderCopy.Translate)], keys.Revision);
+    }
+
+    private static async Task CopyAsync(MetaRange keys, IMetaStore target, long id, CancellationToken ct)
     {
         await target.DeleteAsync((await ReadKeysAsync(target, ct)).Entries.Select(entry => entry.Key), ct);
         var (batch, bytes) = (new List<MetaOperation>(), 0);
-        foreach (var put in Timelines.Export(await ReadKeysAsync(source, ct), id))
+        foreach (var put in Timelines.Export(keys, id))
         {
             // Half the limit leaves space for the comparison that fences the owner.
             var size = put.Key.Length + put.Value.Length;
@@ -110,7 +138,8 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
 
     private async Task<bool> FinishAsync(IMetaStore target, Mark stored, MetadataMove move, CancellationToken ct)
     {
-        await RequireProgressAsync(target, ct);
+        await RequireProgressAsync(Folder?.Files ?? objects, target, ct);
+        await (Folder?.RetireAsync(stored, move, ct) ?? Task.CompletedTask);
         var record = new ReadOnlySequence<byte>(Encode(stored, move with { State = CopyState.Active }));
         await objects.PutAsync(DeploymentMark.ObjectKey, record, PutCondition.Always, ct);
         return await ActivateAsync(target, ct);
@@ -126,7 +155,7 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
             throw WrongSource(problem);
         }
 
-        await RequireProgressAsync(target, ct);
+        await RequireProgressAsync(objects, target, ct);
         if (isPending && stored.Move!.To == MetadataStoreKind.Folder)
         {
             await objects.DeleteAsync(BucketLease.Key, ct); // The first start would wait for the lease of an earlier folder.
@@ -137,14 +166,16 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
     }
 
     /// <summary>A server may have run on a backup of the source while the move was interrupted.</summary>
-    private async Task RequireProgressAsync(IMetaStore meta, CancellationToken ct)
+    private static async Task RequireProgressAsync(IObjectStore storage, IMetaStore meta, CancellationToken ct)
     {
-        var marks = await ProgressMark.ListAsync(objects, [], ct);
+        var marks = await ProgressMark.ListAsync(storage, [], ct);
         if (ProgressMark.FindUnreached(marks, ProgressMark.In(await meta.RangeAsync(ProgressMark.Prefix, ct))) is { } evidence)
         {
             throw OutdatedMetadata.Error(OutdatedMetadata.Describe(evidence));
         }
     }
+
+    private Task<Mark> ReadSourceAsync(CancellationToken ct) => Folder?.ReadMarkAsync(ct) ?? ReadStoredAsync(ct);
 
     private async Task<Mark> ReadStoredAsync(CancellationToken ct) => await DeploymentMark.FindAsync(objects, ct)
         ?? throw MiniMilvusException.Invalid($"{place} holds no deployment: pass the settings with which the server runs");

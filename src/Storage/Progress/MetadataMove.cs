@@ -34,8 +34,13 @@ internal sealed record MetadataMove(long Number, long Id, MetadataStoreKind To, 
         _ => stored?.Describe(),
     };
 
-    public string Describe() => $"the metadata was moved to {Place} (--metaType {(To == MetadataStoreKind.Folder ? "embedded" : Name)})";
+    /// <summary>Describes the move that a storage records.</summary>
+    public string Describe() => State switch
+    {
+        CopyState.Incoming => DescribeInterruption(),
+        CopyState.Retired => $"the database was moved to {Place} (--storageType remote)",
+        _ => $"the metadata was moved to {Place} (--metaType {(To == MetadataStoreKind.Folder ? "embedded" : Name)})",
+    };
 
-    public string DescribeInterruption() =>
-        $"the move of the metadata to {Place} is unfinished: repeat `minimilvus move-metadata --to {Name}`";
+    public string DescribeInterruption() => $"the move to {Place} is unfinished: repeat `minimilvus move --to {Name}`";
 }

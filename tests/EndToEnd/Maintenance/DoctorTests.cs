@@ -70,7 +70,7 @@ public sealed class DoctorTests
 
     [Theory]
     [InlineData(
-        "expected run, config, tail, inspect, verify, doctor, repair, backup, restore, fork, move-metadata, remove-log-store, cluster "
+        "expected run, config, tail, inspect, verify, doctor, repair, backup, restore, fork, move, remove-log-store, cluster "
             + "or an option, found 'verfy'; did you mean 'verify'?",
         "verfy")]
     [InlineData("found 'lgo'; did you mean 'log'?", "inspect", "lgo")]

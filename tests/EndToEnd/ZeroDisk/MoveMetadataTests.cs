@@ -33,7 +33,7 @@ public sealed class MoveMetadataTests : IDisposable
             await server.KillAsync();
         }
 
-        await RunAsync(0, "warning .*move-metadata --to bucket", "doctor");
+        await RunAsync(0, "warning .*move --to bucket", "doctor");
         await RunAsync(0, "is now in bucket", "move-metadata", "--to", "bucket");
         await RunAsync(2, "was moved to bucket", "backup", "books", "--to", Path.Combine(_folder.Data, "old"), "--metaType", "embedded");
         await using (var server = await ServerProcess.StartAsync(Data, _settings))
@@ -72,7 +72,7 @@ public sealed class MoveMetadataTests : IDisposable
         await using var server = await ServerProcess.HostAsync(Data, _settings);
         Assert.Equal(0, await server.StopAsync());
 
-        await RunAsync(0, "warning .*move-metadata --to etcd", "doctor");
+        await RunAsync(0, "warning .*move --to etcd", "doctor");
         await RunAsync(2, "has no conditional puts", "move-metadata", "--to", "bucket");
         bucket.Conditions["If-None-Match"] = OnCondition.Ignores;
         await RunAsync(2, "If-None-Match", "move-metadata", "--to", "bucket");
