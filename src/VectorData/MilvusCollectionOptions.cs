@@ -9,6 +9,9 @@ public sealed class MilvusCollectionOptions : VectorStoreCollectionOptions
     /// <summary>The consistency of reads. With the default, Strong, a read sees every acknowledged write of every client.</summary>
     public ConsistencyLevel ConsistencyLevel { get; set; } = ConsistencyLevel.Strong;
 
+    /// <summary>The number of shards of a new collection, which limits how many nodes of a cluster can share its work.</summary>
+    public int Shards { get; set => field = value >= 1 ? value : throw new ArgumentOutOfRangeException(nameof(value)); } = 1;
+
     /// <summary>
     /// Milvus's <c>analyzer_params</c> for full-text properties, such as <c>["type"] = "english"</c>. They apply when the collection is
     /// created. The default analyzer splits text into words and converts them to lower case.

@@ -61,6 +61,7 @@ public sealed class MilvusVectorStore(MilvusClient client, MilvusVectorStoreOpti
         Definition = definition,
         EmbeddingGenerator = _options.EmbeddingGenerator,
         ConsistencyLevel = _options.ConsistencyLevel,
+        Shards = _options.Shards,
         AnalyzerParams = _options.AnalyzerParams,
         ProbeEmbeddingModel = _options.ProbeEmbeddingModel,
     };

@@ -12,6 +12,9 @@ public sealed class MilvusVectorStoreOptions
     /// <inheritdoc cref="MilvusCollectionOptions.ConsistencyLevel"/>
     public ConsistencyLevel ConsistencyLevel { get; set; } = ConsistencyLevel.Strong;
 
+    /// <inheritdoc cref="MilvusCollectionOptions.Shards"/>
+    public int Shards { get; set => field = value >= 1 ? value : throw new ArgumentOutOfRangeException(nameof(value)); } = 1;
+
     /// <inheritdoc cref="MilvusCollectionOptions.AnalyzerParams"/>
     public IReadOnlyDictionary<string, object>? AnalyzerParams { get; set; }
 

@@ -30,6 +30,21 @@ public sealed class CatalogFindingTests
     }
 
     [Fact]
+    public void Idle_nodes_are_reported_with_what_they_lack()
+    {
+        MetaEntry[] working = [Loaded(), On(ReplicaState.Ready), Assigned(3, 5), Session(5, NodeSession.StreamingNode), Session(9)];
+        Assert.Empty(IdleNodeFindings.Of(Catalog([.. working, Session(7, NodeSession.DataNode)])));
+
+        var found = IdleNodeFindings.Of(Catalog([.. working, Session(6, NodeSession.StreamingNode), Session(10), Session(11)])).ToList();
+
+        Assert.Equal(
+            ["streaming nodes: 1 of 2 are idle; logs: 1", "query nodes: 2 of 3 are idle; loaded shards: 1, replicas: 1"],
+            found.Select(finding => $"{finding.What}: {finding.Found}"));
+        Assert.Contains("Coordinator:PChannels to 2", found[0].Advice, StringComparison.Ordinal);
+        Assert.Contains("restore --shards", found[1].Advice, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Everything_that_delays_erasure_is_listed()
     {
         var (books, now) = (CatalogCodec.Collection(Collection()), DateTimeOffset.UnixEpoch);

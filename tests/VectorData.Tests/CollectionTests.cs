@@ -24,6 +24,17 @@ public sealed class CollectionTests(Database db)
     }
 
     [Fact]
+    public async Task New_collection_has_the_chosen_number_of_shards()
+    {
+        using var store = new MilvusVectorStore(db.Client, new() { Shards = 3 });
+        var notes = store.GetCollection<long, Note>(db.NewName());
+        await notes.EnsureCollectionExistsAsync();
+
+        Assert.Equal(3, (await ((MilvusCollection)notes.GetService(typeof(MilvusCollection))!).DescribeAsync()).ShardsNum);
+        Assert.Throws<ArgumentOutOfRangeException>(() => new MilvusCollectionOptions { Shards = 0 });
+    }
+
+    [Fact]
     public async Task Fields_and_indexes_have_the_storage_names()
     {
         var notes = await db.CreateAsync<long, Note>([]);

@@ -191,6 +191,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             await deployment.LogStores.ListAsync(ct), logs, options.Woodpecker.IsReplicated ? options.Woodpecker.Replicas : 0));
         _findings.AddRange(ChannelFindings.Of(catalog, _isUp, logs.ToDictionary(l => l.Name, l => l.Epoch)));
         Add(ReplicaFindings.Of(catalog, _isUp));
+        _findings.AddRange(_isUp ? IdleNodeFindings.Of(catalog) : []);
         _findings.AddRange(SubscriberFindings.Of(catalog, logs, time.GetUtcNow()));
         _findings.AddRange(ErasureFindings.Of(catalog, time.GetUtcNow()));
         foreach (var log in logs)

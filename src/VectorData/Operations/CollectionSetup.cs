@@ -85,12 +85,12 @@ internal sealed class CollectionSetup(
 
         try
         {
-            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, cancellationToken: ct);
+            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, options.Shards, ct);
         }
         catch (MilvusException e) when (mapper.Vectors.Count > 0 && e.Message.Contains(NoNullVectorsError, StringComparison.Ordinal))
         {
             schema = Schema(allowNullVectors: false);
-            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, cancellationToken: ct);
+            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, options.Shards, ct);
         }
     }
 
