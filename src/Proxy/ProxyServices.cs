@@ -64,7 +64,7 @@ internal static class ProxyServices
                 new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, catalog, options),
                 metrics, given.Stations),
             new DeleteHandler(catalog, coordinator, timestamps, retriever, rowRouter, writer, optimisticWriter, locks, metrics, options),
-            new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
+            new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.ReadClusterVersion, options),
             new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new QueryHandler(catalog, timestamps, retriever, options),
             new AnalyzerHandler(catalog),

@@ -143,6 +143,11 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         using var segments = ColdRead.Over(view, record, [request.VectorField], request.OutputFields, isUse: true, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         var result = await new SearchJobs(request, record, view, segments, _reads).RunAsync(ct);
+        if (request.CountsTerms)
+        {
+            return result;
+        }
+
         _metrics.Searches.Add(1);
         _metrics.Distances.Add(result.Cost.DistancesComputed);
         _recall?.Offer(request, record, segments, result);

@@ -26,6 +26,9 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
     /// <summary>False for a node of an older release.</summary>
     public bool KnowsAddresses { get; set; } = true;
 
+    /// <summary>Null for a node of an older release.</summary>
+    public CorpusStatistics? Statistics { get; set; }
+
     public int Progress { get; set; } = 100;
 
     public PrewarmProgress? Prewarm { get; set; }
@@ -59,7 +62,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         var picked = hits.Select(h => (h.Batch, h.Row)).ToList();
         return new SearchResult(counts.ToImmutable(), Column(schema, schema.PrimaryKey.Id, picked), [.. hits.Select(h => h.Score)],
             [.. request.OutputFields.Select(f => Column(schema, f, picked))], Timestamp.Later(request.Guarantee, new Timestamp(7)),
-            new SearchCost(rows.Count * request.QueryCount, rows.Count, 1, 0));
+            new SearchCost(rows.Count * request.QueryCount, rows.Count, 1, 0)) { Statistics = request.CountsTerms ? Statistics : null };
     }
 
     public async ValueTask<RetrieveResult> RetrieveAsync(RetrieveRequest request, CancellationToken ct)

@@ -31,23 +31,35 @@ public sealed class FullTextTests
     }
 
     [Theory]
-    [InlineData("true", new[] { 1, 1 })]
-    [InlineData("false", new[] { 2 })]
-    public async Task Iterator_in_a_cluster_scores_each_shard_separately(string isIterator, int[] shardsPerRequest)
+    [InlineData(1, true, "search")]
+    [InlineData(2, true, "count, search with 7 documents, 50 tokens and 3 matches")]
+    [InlineData(2, false, "count, search")]
+    public async Task Statistics_are_summed_only_if_the_shards_are_on_several_new_nodes(int lastNode, bool isUpgraded, string requests)
     {
-        await using var nodes = await ReplicaTests.Nodes.StartAsync(1);
-        var (world, create, search) = (nodes.World, Create("texts", shards: 2), Search("be"));
-        await world.LoadedAsync(create, "BM25", "sparse");
-        Ok((await world.Service.Insert(InsertOf("texts", 1, Longs("id", 1), Texts("text", "to be")), world.Call())).Status);
-        foreach (var channel in world.Catalog.Current.FindCollection("default", "texts")!.Channels)
-        {
-            await nodes.AssignAsync(channel, (1, Core.Catalog.ReplicaState.Ready));
-        }
+        await using var nodes = await StartClusterAsync(lastNode);
+        (nodes[1].Statistics, nodes[2].Statistics) = (new(3, 20, [1]), isUpgraded ? new(4, 30, [2]) : null);
 
-        search.CollectionName = "texts";
-        search.SearchParams.Add(Pair("search_iter_v2", isIterator));
-        Assert.Equal([1L], (await world.Service.Search(search, world.Call())).Results.Ids.IntId.Data);
+        await SearchClusterAsync(nodes);
+
+        Assert.Equal(requests, string.Join(", ", nodes[1].Searches.Select(s => s.CountsTerms ? "count"
+            : s.Statistics is var (documents, length, terms) ? $"search with {documents} documents, {length} tokens and {terms[0]} matches"
+            : "search")));
+    }
+
+    [Theory]
+    [InlineData(5, new[] { 1, 1, 1, 1 })]
+    [InlineData(6, new[] { 2, 2 })]
+    public async Task Iterator_keeps_the_scoring_of_its_first_page_during_an_upgrade(int version, int[] shardsPerRequest)
+    {
+        await using var nodes = await StartClusterAsync(lastNode: 1);
+        nodes.World.ClusterVersion = version;
+        var token = (await SearchClusterAsync(nodes, Pair("search_iter_v2", "true"))).SearchIteratorV2Results.Token;
+        nodes.World.ClusterVersion = 6;
+
+        await SearchClusterAsync(nodes, Pair("search_iter_v2", "true"), Pair("search_iter_id", token));
+
         Assert.Equal(shardsPerRequest, nodes[1].Searches.Select(s => s.Channels.Length));
+        Assert.Equal(version - 4, System.Buffers.Text.Base64Url.DecodeFromChars(token)[0]); // Release 0.6.0 reads only version 1.
     }
 
     [Fact]
@@ -128,6 +140,29 @@ public sealed class FullTextTests
             create.Schema = schema.ToByteString();
             Refused(await world.Service.CreateCollection(create, world.Call()), 1100, ErrorCode.IllegalArgument, words);
         }
+    }
+
+    private static async Task<ReplicaTests.Nodes> StartClusterAsync(int lastNode)
+    {
+        var nodes = await ReplicaTests.Nodes.StartAsync(2);
+        var world = nodes.World;
+        await world.LoadedAsync(Create("texts", shards: 2), "BM25", "sparse");
+        Ok((await world.Service.Insert(InsertOf("texts", 1, Longs("id", 1), Texts("text", "to be")), world.Call())).Status);
+        var channels = world.Catalog.Current.FindCollection("default", "texts")!.Channels;
+        await nodes.AssignAsync(channels[0], (1, Core.Catalog.ReplicaState.Ready));
+        await nodes.AssignAsync(channels[1], (lastNode, Core.Catalog.ReplicaState.Ready));
+        return nodes;
+    }
+
+    private static async Task<SearchResultData> SearchClusterAsync(
+        ReplicaTests.Nodes nodes, params Contracts.Wire.Common.KeyValuePair[] parameters)
+    {
+        var search = Search("be");
+        search.CollectionName = "texts";
+        search.SearchParams.Add(parameters);
+        var found = await nodes.World.Service.Search(search, nodes.World.Call());
+        Ok(found.Status);
+        return found.Results;
     }
 
     private static SearchRequest Search(string text)

@@ -37,6 +37,12 @@ public sealed record SearchRequest
     public ReadCut Cut { get; init; } = ReadCut.None;
     public SearchOptions Options { get; init; }
 
+    /// <summary>Asks for the BM25 statistics of these shards, instead of hits.</summary>
+    internal bool CountsTerms { get; init; }
+
+    /// <summary>The BM25 statistics of all shards. If null, the node scores with those of its own.</summary>
+    internal CorpusStatistics? Statistics { get; init; }
+
     // Released shorthands. A new option belongs in SearchOptions only.
     public int Ef { get => Options.Ef; init => Options = Options with { Ef = value }; }
     public int Probes { get => Options.Probes; init => Options = Options with { Probes = value }; }

@@ -14,4 +14,7 @@ public sealed record SearchResult(ImmutableArray<int> Counts, Column Keys, Immut
 {
     /// <summary>Of a search by element: which vector of the row's list each hit is. Else empty.</summary>
     public ImmutableArray<int> Elements { get; init; } = [];
+
+    /// <summary>The answer to <see cref="SearchRequest.CountsTerms"/>.</summary>
+    internal CorpusStatistics? Statistics { get; init; }
 }

@@ -10,10 +10,14 @@ internal readonly record struct ReadPoint(Timestamp Guarantee, bool IsExact, Rea
 {
     public bool IsExact { get; init; } = IsExact || !Cut.IsNone;
 
-    /// <summary>
-    /// Whether the result must not depend on which shards share a query node. In a cluster, each shard then gets its own request.
-    /// </summary>
+    /// <summary>Whether each shard of a cluster gets its own request, so that the result does not depend on which share a node.</summary>
     public bool IsIndependentOfRouting { get; init; }
+
+    /// <summary>If set, a read that needs several requests first collects each one's statistics with this.</summary>
+    public Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<CorpusStatistics?>>? CountTermsAsync { get; init; }
+
+    /// <summary>Their sum.</summary>
+    public CorpusStatistics? Statistics { get; init; }
 }
 
 /// <summary>
@@ -122,6 +126,11 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
             var reached = await AskAllAsync(
                 targets, (t, token) => t.Node.ReachAsync(collection.Id, t.Channels, at.Guarantee, token), failed, ct);
             at = at with { Guarantee = Timestamp.Later(at.Guarantee, reached.Min()), IsExact = true };
+        }
+
+        if (targets.Count > 1 && at.CountTermsAsync is { } count)
+        {
+            at = at with { Statistics = CorpusStatistics.Sum(await AskAllAsync(targets, (t, token) => count(t, at, token), failed, ct)) };
         }
 
         return await AskAllAsync(targets, (t, token) => read(t, at, token), failed, ct);

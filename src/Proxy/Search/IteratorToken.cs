@@ -15,15 +15,18 @@ namespace MiniMilvus.Proxy.Search;
 /// <param name="After">Null = no row was found yet.</param>
 internal sealed record IteratorToken(Timestamp At, SearchPlace? After)
 {
-    private const byte Version = 1;
+    private const byte Version = 1, SummedVersion = 2;
     private const int Head = 1 + sizeof(ulong), Place = Head + sizeof(float) + 1;
     private const byte NoKey = 0, NumberKey = 1, TextKey = 2;
+
+    /// <summary>Whether BM25 scores use the statistics of all shards. Earlier releases would not, so they reject such a token.</summary>
+    public bool SumsStatistics { get; init; }
 
     public string Encode()
     {
         var text = Encoding.UTF8.GetBytes(After?.Key?.Text ?? "");
         var bytes = new byte[After is null ? Head : Place + sizeof(long) + text.Length];
-        bytes[0] = Version;
+        bytes[0] = SumsStatistics ? SummedVersion : Version;
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(1), At.Value);
         if (After is { } after)
         {
@@ -48,15 +51,17 @@ internal sealed record IteratorToken(Timestamp At, SearchPlace? After)
             throw Invalid(token);
         }
 
-        if (bytes.Length < Head || bytes[0] != Version || (bytes.Length > Head && bytes.Length < Place + sizeof(long)))
+        if (bytes.Length < Head || bytes[0] is not (Version or SummedVersion)
+            || (bytes.Length > Head && bytes.Length < Place + sizeof(long)))
         {
             throw Invalid(token);
         }
 
         var at = new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(1)));
+        var head = new IteratorToken(at, null) { SumsStatistics = bytes[0] == SummedVersion };
         if (bytes.Length == Head)
         {
-            return new IteratorToken(at, null);
+            return head;
         }
 
         PrimaryKey? key = bytes[Place - 1] switch
@@ -66,7 +71,7 @@ internal sealed record IteratorToken(Timestamp At, SearchPlace? After)
             TextKey => new PrimaryKey(Encoding.UTF8.GetString(bytes.AsSpan(Place + sizeof(long)))),
             _ => throw Invalid(token),
         };
-        return new IteratorToken(at, new SearchPlace(BinaryPrimitives.ReadSingleLittleEndian(bytes.AsSpan(Head)), key));
+        return head with { After = new SearchPlace(BinaryPrimitives.ReadSingleLittleEndian(bytes.AsSpan(Head)), key) };
     }
 
     private static MiniMilvusException Invalid(string token) =>

@@ -23,6 +23,9 @@ internal sealed record PreparedSearch(
     /// <summary>The same for all reads of a request. Their results have the guarantee as their timestamp.</summary>
     public ReadCut Cut { get; init; } = ReadCut.None;
 
+    /// <summary>For a BM25 iterator that an earlier release began or may continue. Its scores must not change between pages.</summary>
+    public bool ScoresEachShardAlone { get; init; }
+
     /// <summary>Shared by all searches of a request.</summary>
     public required SearchBudget Budget { get; init; }
 }

@@ -23,9 +23,11 @@ internal sealed class SearchHandler(
     Searcher searcher,
     GroupedSearcher grouped,
     Retriever retriever,
+    Func<CancellationToken, ValueTask<int?>>? readClusterVersion,
     ProxyOptions options)
 {
     private readonly BoostedSearcher _boosted = new(searcher, retriever, options);
+    private volatile bool _isUpgraded = readClusterVersion is null;
 
     /// <param name="client">The client's user-agent header.</param>
     public async ValueTask<SearchResults> SearchAsync(string database, SearchRequest request, string client, CancellationToken ct)
@@ -44,6 +46,12 @@ internal sealed class SearchHandler(
         var output = planner.OutputOf(request.OutputFields, collection);
         var highlighter = TextHighlighter.Of(request.Highlighter, plan, collection.Schema, request.PlaceholderGroup);
         var iterator = SearchIterator.Of(plan.Parameters, plan, queries, client, options);
+        if (iterator is { At: null } && plan.Metric == Core.Schema.MetricType.BM25 && collection.Channels.Length > 1)
+        {
+            // Any proxy and any query node may serve a later page.
+            iterator.SumsStatistics = _isUpgraded = _isUpgraded || !(await readClusterVersion!(ct) < ProtocolVersion.Sixth);
+        }
+
         var level = ConsistencyOf(request, plan, iterator);
         var partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp);
         var fields = FieldsOf(output, plan.Order, functions.Decay, highlighter);

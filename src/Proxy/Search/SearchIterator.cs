@@ -31,6 +31,9 @@ internal sealed class SearchIterator
     /// <summary>When the first page ran; null for the first page.</summary>
     public Timestamp? At => _token?.At;
 
+    /// <summary>Decided on the first page, and then taken from the token.</summary>
+    public bool SumsStatistics { get => _token?.SumsStatistics ?? field; set; }
+
     /// <summary>Null when the request is no page of such an iterator.</summary>
     /// <param name="client">What it calls itself: its user-agent header.</param>
     public static SearchIterator? Of(RequestParams parameters, SearchPlan plan, QueryVectors queries, string client, ProxyOptions options)
@@ -103,10 +106,15 @@ internal sealed class SearchIterator
         var last = page.Scores.Length - 1;
         var after = last < 0 ? _after : new SearchPlace(page.Scores[last], _isWholeScores ? null : RowBatch.KeyOf(page.Keys, last));
         // Go's client refuses a token that is not the first.
-        var token = _isWholeScores && _token is not null ? _token : new IteratorToken(_token?.At ?? page.Snapshot, after);
+        var token = _isWholeScores && _token is not null
+            ? _token
+            : new IteratorToken(_token?.At ?? page.Snapshot, after) { SumsStatistics = SumsStatistics };
         return new SearchIteratorV2Results { Token = token.Encode(), LastBound = after?.Score ?? 0 };
     }
 
-    private PreparedSearch Page(PreparedSearch search, int rows) =>
-        search with { Plan = search.Plan with { Limit = rows, Options = search.Plan.Options with { IsPage = true, After = _after } } };
+    private PreparedSearch Page(PreparedSearch search, int rows) => search with
+    {
+        Plan = search.Plan with { Limit = rows, Options = search.Plan.Options with { IsPage = true, After = _after } },
+        ScoresEachShardAlone = !SumsStatistics,
+    };
 }

@@ -22,10 +22,11 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         ct.ThrowIfCancellationRequested();
         var (collection, plan, queries) = (search.Collection, search.Plan, search.Queries);
         Report(Station.SearchSent, collection, guarantee, collection.Channels.Length);
+        var isBm25 = plan.Metric == Core.Schema.MetricType.BM25;
         var point = new ReadPoint(guarantee, isExact, search.Cut)
         {
-            // An iterator resumes after a score, and BM25 scores depend on the statistics of all shards in a request.
-            IsIndependentOfRouting = plan.Options.IsPage && plan.Metric == Core.Schema.MetricType.BM25,
+            IsIndependentOfRouting = isBm25 && search.ScoresEachShardAlone,
+            CountTermsAsync = isBm25 && !search.ScoresEachShardAlone ? (target, at, token) => CountAsync(search, target, at, token) : null,
         };
         var results = await reader.ReadAsync(
             collection, point, (target, at, token) => target.Node.SearchAsync(RequestOf(search, target, at), token), ct);
@@ -101,7 +102,14 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         IsExact = at.IsExact,
         Cut = search.Cut,
         Options = search.Plan.Options,
+        Statistics = at.Statistics,
     };
+
+    /// <summary>A node of an earlier release runs this as a search, so it asks for little. All nodes then use their own counts.</summary>
+    private static async ValueTask<CorpusStatistics?> CountAsync(
+        PreparedSearch search, QueryTarget target, ReadPoint at, CancellationToken ct) =>
+        (await target.Node.SearchAsync(RequestOf(search, target, at) with { CountsTerms = true, TopK = 1, OutputFields = [] }, ct))
+            .Statistics;
 
     /// <summary>Halves go away from zero, as in Milvus: 0.125 is 0.13.</summary>
     internal static float Rounded(float score, int decimals)

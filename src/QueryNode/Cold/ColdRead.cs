@@ -119,7 +119,7 @@ internal sealed class ColdRead : ISegmentSource
         return rows;
     }
 
-    public Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task> count, CancellationToken ct)
+    public Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task>? count, CancellationToken ct)
     {
         var index = _collection.Indexes.FirstOrDefault(i => _searched.Contains(i.Field));
         return Task.WhenAll(Concurrently.ForEachAsync(Parts, Concurrency, async (part, token) =>
@@ -128,12 +128,13 @@ internal sealed class ColdRead : ISegmentSource
             if (search is not null && await search.TryCountAsync(token))
             {
                 _bm25Searches[part.Stored.Id] = search;
-                return;
             }
-
-            using var view = await LoadAsync(part, _searched, isFiltered: false, token);
-            await count(view, token);
-        }, ct), count(Resident, ct));
+            else if (count is not null)
+            {
+                using var view = await LoadAsync(part, _searched, isFiltered: false, token);
+                await count(view, token);
+            }
+        }, ct), count?.Invoke(Resident, ct) ?? Task.CompletedTask);
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Postings;
@@ -16,11 +17,11 @@ internal sealed class Bm25
 {
     private readonly Bm25Weights _weights;
     private readonly uint[] _tokens; // The distinct terms of all queries, ascending.
-    private readonly int[] _documentFrequency; // Parallel to _tokens.
+    private readonly long[] _documentFrequency; // Parallel to _tokens.
     private readonly Lock _statisticsGate = new();
     private readonly ImmutableArray<ReadOnlyMemory<byte>> _queries;
     private readonly Query?[] _prepared;
-    private int _documents;
+    private long _documents;
     private double _totalLength;
 
     public Bm25(Bm25Weights weights, ImmutableArray<ReadOnlyMemory<byte>> queries)
@@ -34,12 +35,23 @@ internal sealed class Bm25
             }
         }
 
-        (_weights, _tokens, _documentFrequency) = (weights, [.. tokens], new int[tokens.Count]);
+        (_weights, _tokens, _documentFrequency) = (weights, [.. tokens], new long[tokens.Count]);
         (_queries, _prepared) = (queries, new Query?[queries.Length]);
         Array.Sort(_tokens);
     }
 
     public IReadOnlyList<uint> Terms => _tokens;
+
+    /// <summary>Setting them replaces the parts that were added, and must precede the first <see cref="QueryAt"/>.</summary>
+    public CorpusStatistics Statistics
+    {
+        get => new(_documents, _totalLength, [.. _documentFrequency]);
+        set
+        {
+            (_documents, _totalLength) = (value.Documents, value.Length);
+            value.DocumentFrequencies.CopyTo(_documentFrequency);
+        }
+    }
 
     /// <summary>Starts collecting statistics for a subset of the documents. The result is not thread-safe.</summary>
     public Part Begin() => new(_tokens);
@@ -60,7 +72,7 @@ internal sealed class Bm25
 
     public Query QueryAt(int number) => _prepared[number] ??= new Query(this, SparseVector.Elements(_queries[number].Span));
 
-    private double Idf(int documentFrequency) => Math.Log(1 + ((_documents - documentFrequency + 0.5) / (documentFrequency + 0.5)));
+    private double Idf(long documentFrequency) => Math.Log(1 + ((_documents - documentFrequency + 0.5) / (documentFrequency + 0.5)));
 
     private static double LengthOf(ReadOnlySpan<SparseElement> elements)
     {

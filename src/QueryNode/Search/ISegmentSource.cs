@@ -25,7 +25,8 @@ internal interface ISegmentSource : IDisposable
     Task<long> CountAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct);
 
     /// <summary>Collects the corpus statistics of BM25, from postings in storage or with <paramref name="count"/>.</summary>
-    Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task> count, CancellationToken ct);
+    /// <param name="count">Null if the statistics are known. The postings in storage are still read, to prepare their search.</param>
+    Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task>? count, CancellationToken ct);
 
     /// <summary>Offers each segment's candidates to the collector, from an index in storage or with <paramref name="search"/>.</summary>
     Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct);

@@ -155,7 +155,8 @@ internal sealed class ReadView : ISegmentSource
     public Task<long> CountAsync(
         ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct) => count(this, ct);
 
-    public Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task> count, CancellationToken ct) => count(this, ct);
+    public Task CountTermsAsync(Bm25 bm25, Func<ReadView, CancellationToken, Task>? count, CancellationToken ct) =>
+        count?.Invoke(this, ct) ?? Task.CompletedTask;
 
     public Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct) => search(this, ct);
 

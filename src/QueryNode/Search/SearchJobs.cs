@@ -25,15 +25,25 @@ internal sealed class SearchJobs(
             // Scores depend on the statistics of all segments, so a separate first pass collects them.
             var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
             _bm25 = new Bm25(Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params)), request.ByteQueries);
-            await segments.CountTermsAsync(_bm25, (part, token) => TimeSlicedWork.RunAsync(part, isPlanShort: true,
-                () => new ByteVectorSearch(request, _field, part.FindLiveRows(_field, token), _bm25, node.Options, token).PlanStatistics(),
-                node, token), ct);
+            await segments.CountTermsAsync(_bm25, request.Statistics is null ? CountTermsAsync : null, ct);
+            if (request.CountsTerms)
+            {
+                return Flatten(NewCollector(request)).Result with { Statistics = _bm25.Statistics };
+            }
+
+            if (request.Statistics is { } ofAllShards)
+            {
+                _bm25.Statistics = ofAllShards;
+            }
         }
 
         var hits = await (request.Options.After is null ? CollectAsync(request, keys: null, ct) : NextPageAsync(ct));
         var (rows, result) = hitsMax <= OutputColumns.FewRows ? Flatten(hits) : await node.Pool.RunAsync(() => Flatten(hits), ct);
         return result with { Columns = await _output.ReadAsync(rows, pageBytes: 0, ct) };
     }
+
+    private Task CountTermsAsync(ReadView part, CancellationToken ct) => TimeSlicedWork.RunAsync(part, isPlanShort: true,
+        () => new ByteVectorSearch(request, _field, part.FindLiveRows(_field, ct), _bm25, node.Options, ct).PlanStatistics(), node, ct);
 
     private async Task<HitCollector> CollectAsync(SearchRequest search, ImmutableArray<PrimaryKey>? keys, CancellationToken ct)
     {

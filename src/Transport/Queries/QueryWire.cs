@@ -26,6 +26,7 @@ internal static class QueryWire
             QueryCount = r.QueryCount, Filter = r.Filter, Guarantee = r.Guarantee.Value, Ef = r.Ef, RefineK = r.RefineK,
             IgnoreGrowing = r.IgnoreGrowing,
             IsExact = r.IsExact, Probes = r.Probes, IsPage = r.IsPage, SchemaVersion = r.SchemaVersion, IsByElement = r.IsByElement,
+            CountsTerms = r.CountsTerms, Statistics = ToWire(r.Statistics),
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
         AddCut(r.Cut, wire.Cut);
@@ -83,6 +84,8 @@ internal static class QueryWire
         IsExact = r.IsExact,
         IsPage = r.IsPage,
         IsByElement = r.IsByElement,
+        CountsTerms = r.CountsTerms,
+        Statistics = FromWire(r.Statistics),
         After = r.HasAfterScore
             ? new SearchPlace(
                 r.AfterScore, r.HasAfterText ? new PrimaryKey(r.AfterText) : r.HasAfterNumber ? new PrimaryKey(r.AfterNumber) : null)
@@ -96,6 +99,7 @@ internal static class QueryWire
             Keys = Encode(r.Keys), Scores = Floats(r.Scores.AsSpan()), Snapshot = r.Snapshot.Value,
                 DistancesComputed = r.Cost.DistancesComputed,
             RowsVisible = r.Cost.RowsVisible, GrowingSegments = r.Cost.GrowingSegments, SealedSegments = r.Cost.SealedSegments,
+            Statistics = ToWire(r.Statistics),
         };
         wire.Counts.AddRange(r.Counts);
         wire.Columns.AddRange(r.Columns.Select(Encode));
@@ -109,6 +113,7 @@ internal static class QueryWire
         new SearchCost(r.DistancesComputed, r.RowsVisible, r.GrowingSegments, r.SealedSegments))
     {
         Elements = [.. r.Elements],
+        Statistics = FromWire(r.Statistics),
     };
 
     public static Wire.RetrieveRequest ToWire(Core.Query.RetrieveRequest r)
@@ -196,6 +201,12 @@ internal static class QueryWire
                 ? new MiniMilvusException((ErrorKind)f.Kind, (ErrorReason)f.Reason, f.Message)
                 : null,
         };
+
+    private static Wire.CorpusStatistics? ToWire(Core.Query.CorpusStatistics? s) =>
+        s is null ? null : new() { Documents = s.Documents, Length = s.Length, DocumentFrequencies = { s.DocumentFrequencies } };
+
+    private static Core.Query.CorpusStatistics? FromWire(Wire.CorpusStatistics? s) =>
+        s is null ? null : new(s.Documents, s.Length, [.. s.DocumentFrequencies]);
 
     private static void AddCut(ReadCut cut, MapField<string, ulong> wire)
     {

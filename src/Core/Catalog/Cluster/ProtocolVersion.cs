@@ -24,6 +24,9 @@ public static class ProtocolVersion
     /// <summary>Adds the checkpoints of logs, and small segments that are one object and have no index.</summary>
     public const int Fifth = 5;
 
+    /// <summary>Adds BM25 statistics that are summed over query nodes, and the iterator tokens that depend on them.</summary>
+    public const int Sixth = 6;
+
     /// <summary>The version of this release.</summary>
-    public const int Current = Fifth;
+    public const int Current = Sixth;
 }
