@@ -76,7 +76,7 @@ internal static class ProxyServices
             new UserHandler(changes, given.Access, schemas),
             new RoleHandler(changes, schemas),
             new PrivilegeGroupHandler(changes, schemas),
-            new AccessBackupHandler(changes));
+            new AccessBackupHandler(changes, given.Access));
     }
 
     /// <summary>Null where there is no place for files.</summary>

@@ -201,7 +201,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
         meta.Grants.AddRange(
             from privilege in Privileges.Levels.Keys.Concat(Privileges.V1Groups.Keys).Append(mixed.GroupName).Append(Privileges.All)
             from type in new[] { RpcNeed.Global, RpcNeed.Collection, RpcNeed.User }
-            select RoleHandler.ToWire(new GrantRecord(roleName, privilege, type, Privileges.All, OwnDatabase, "root")));
+            select Contracts.Mapping.AccessMapping.ToWire(new GrantRecord(roleName, privilege, type, Privileges.All, OwnDatabase, "root")));
         Assert.Equal(0, (await Grpc.RestoreRBACAsync(new RestoreRBACMetaRequest { RBACMeta = meta }, Headers(SecuredServer.Root))).Code);
         await _server.RootAsync("users/create", new { userName = User, password = Login.Split(':')[1] });
         await _server.RootAsync("users/grant_role", new { userName = User, roleName });

@@ -357,6 +357,9 @@ internal sealed class LoggedWorld : IAsyncDisposable
         new BackupJob(Inspector, new ReadOnlyObjectStore(_objects!), Look(), target, TimeProvider.System, freshBytesMax)
             .RunAsync("default", "logged", point, Never);
 
+    internal BackupRun NewBackupRun(Func<BackupManifest, Task> report) =>
+        new(Inspector, new ReadOnlyObjectStore(_objects!), Look(), TimeProvider.System) { Report = report };
+
     /// <summary>What a backup holds, row by row in the order that a restore inserts them.</summary>
     public static async Task<List<LoggedRow>> RestoredAsync(IObjectStore store, long batchBytes = 1 << 20)
     {
@@ -411,7 +414,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
         return pending.Position;
     }
 
-    private async Task PutAsync(string key, ReadOnlyMemory<byte> value) =>
+    public async Task PutAsync(string key, ReadOnlyMemory<byte> value) =>
         await _meta.TransactAsync([], [new MetaOperation.Put(key, value)], Never);
 
     private async ValueTask<MetaRange?> MetadataAsync(CancellationToken ct) => await _meta.RangeAsync("", ct);

@@ -209,6 +209,25 @@ public sealed class AccessTests : IAsyncLifetime
         Assert.False(other.Access.PermissionsOf(Ann).Permits(RpcTable.Needs["Query"], new("default", "secrets")));
     }
 
+    [Fact]
+    public async Task Only_an_administrator_backs_up_or_restores_the_password_of_root()
+    {
+        Ok(await _world.Service.CreateCredential(new() { Username = "bob", Password = Base64("bob copies") }, _world.Call()));
+        var (whole, asBob) = (new MsgBase { Properties = { ["minimilvus.whole"] = "true" } }, _world.Call());
+        asBob.UserState[AccessInterceptor.UserKey] = "bob";
+        var backup = (await _world.Service.BackupRBAC(new() { Base = whole }, _world.Call())).RBACMeta;
+        var root = Assert.Single(backup.Users, user => user.User == "root");
+        root.Password = backup.Users.Single(user => user.User == "bob").Password;
+        var restore = new RestoreRBACMetaRequest { Base = whole, RBACMeta = new() { Users = { root } } };
+
+        Assert.Contains("only an administrator", (await _world.Service.BackupRBAC(new() { Base = whole }, asBob)).Status.Reason);
+        Assert.Contains("only an administrator", (await _world.Service.RestoreRBAC(restore, asBob)).Reason);
+        Ok(await _world.Service.RestoreRBAC(new() { RBACMeta = restore.RBACMeta }, asBob));
+        Assert.False(_world.Access.IsRootPassword("bob copies"));
+        Ok(await _world.Service.RestoreRBAC(restore, _world.Call()));
+        Assert.True(_world.Access.IsRootPassword("bob copies"));
+    }
+
     /// <summary>Its request has the job's number alone.</summary>
     [Fact]
     public async Task State_of_an_import_is_for_those_who_may_ask_for_it_in_its_collection()

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Grpc.Core;
 using MiniMilvus.Contracts;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Backups;
@@ -25,11 +26,16 @@ internal sealed record RestoreRequest(string From, string Server, string? Databa
 {
     /// <summary>For a server that asks its clients for one.</summary>
     public SslStreamCertificateContext? Certificate { get; init; }
+
+    /// <summary>Null keeps the number of the source.</summary>
+    public int? Shards { get; init; }
+
+    public bool Resumes { get; init; }
 }
 
 /// <summary>
-/// <c>minimilvus backup</c> and <c>minimilvus restore</c>: a collection as it was at one position of its log, in a folder, and back through
-/// any server.
+/// <c>minimilvus backup</c> and <c>minimilvus restore</c>: a collection or a deployment as it was at one tick, to a folder, and back
+/// through any server.
 /// </summary>
 internal static class BackupVerb
 {
@@ -40,13 +46,7 @@ internal static class BackupVerb
     {
         var point = BackupPoint.Parse(request.At);
         using var connections = new ProcessConnections(options);
-        using var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, output, time, ct);
-        if (await deployment.FindMetadataErrorAsync(ct) is { } error)
-        {
-            // Not an error, because a backup is the way to save the rows when the current metadata is lost.
-            await output.WriteLineAsync($"WARNING the backup may lack later changes, because {error}");
-        }
-
+        using var deployment = await OpenAsync(options, connections, output, time, ct);
         using var folder = await BackupFolder.CreateAsync(request.To, ct);
         var manifest = await new BackupJob(deployment.Logs, deployment.Store, deployment.Metadata.ReadAsync, folder.Store, time)
             .RunAsync(request.Database, request.Collection, point, ct);
@@ -60,28 +60,106 @@ internal static class BackupVerb
         return 0;
     }
 
+    public static async Task<int> BackupAllAsync(HostOptions options, string to, TextWriter output, TimeProvider time, CancellationToken ct)
+    {
+        using var connections = new ProcessConnections(options);
+        using var deployment = await OpenAsync(options, connections, output, time, ct);
+        using var folder = await BackupFolder.CreateAsync(to, isWhole: true, ct);
+        var run = new BackupRun(deployment.Logs, deployment.Store, deployment.Metadata.ReadAsync, time)
+        {
+            Report = manifest => output.WriteLineAsync(
+                $"backed up {Describe(manifest)} to {BackupFolder.PathOf(folder.Path, manifest.Collection.Id)}"),
+        };
+        var (whole, isComplete) = await DeploymentBackup.WriteAsync(run, folder, time, ct);
+        folder.Keep();
+        await output.WriteLineAsync($"backed up {Describe(whole)} to {folder.Path}");
+        await ListLeftOutAsync(whole, output);
+        return isComplete ? 0 : 1;
+    }
+
     public static async Task<int> RestoreAsync(RestoreRequest request, TextWriter output, TimeProvider time, CancellationToken ct)
     {
-        var backup = await BackupReader.OpenAsync(BackupFolder.View(request.From), ct);
-        var bytes = await backup.VerifyAsync(ct);
-        await output.WriteLineAsync(FormattableString.Invariant($"{Describe(backup.Manifest)}, {bytes} bytes: backup verified"));
+        var store = BackupFolder.View(request.From);
+        var whole = await DeploymentBackup.FindAsync(store, ct);
+        if (whole is null ? request.Resumes : (request.Collection ?? request.Database) is not null)
+        {
+            throw MiniMilvusException.Invalid(whole is null ? "--resume applies only to the backup of a deployment"
+                : "--collection and --database do not apply to a whole deployment; to restore one collection, "
+                    + "pass its folder, which `restore --check` lists");
+        }
+
+        var folders = whole?.Collections.Select(id => BackupFolder.PathOf(request.From, id)) ?? [request.From];
+        var backups = await folders.ToAsyncEnumerable().Select(VerifyAsync).ToListAsync(ct);
         if (request.IsCheck)
         {
+            await ListLeftOutAsync(whole, output);
             return 0;
         }
 
-        var (database, name) =
-            (request.Database ?? backup.Manifest.Collection.Database, request.Collection ?? backup.Manifest.Collection.Name);
         using var connections = Connect(request.Certificate);
-        var target = new RestoreTarget(connections.Connect(request.Server), request.Server, database, time);
-        foreach (var left in RestoreJob.Unfinished(await target.CollectionsAsync(ct)))
+        var invoker = connections.Connect(request.Server);
+        if (whole is null)
         {
-            await output.WriteLineAsync(
-                $"note: collection '{left}' belongs to a running or interrupted restore; drop it if no restore is running");
+            var target = new RestoreTarget(invoker, request.Server, request.Database ?? backups[0].Manifest.Collection.Database, time);
+            await RestoreJob.ReportUnfinishedAsync(await target.CollectionsAsync(ct), output);
+            await RestoreCollectionAsync(backups[0], request, invoker, output, time, ct);
+            return 0;
         }
 
+        await new DeploymentRestore(whole, backups, invoker, request.Server, output, time) { Resumes = request.Resumes }
+            .RunAsync(backup => RestoreCollectionAsync(backup, request, invoker, output, time, ct), ct);
+        await output.WriteLineAsync($"restored {Describe(whole)} at {request.Server}");
+        await ListLeftOutAsync(whole, output);
+        return 0;
+
+        async ValueTask<BackupReader> VerifyAsync(string folder, CancellationToken token)
+        {
+            var backup = await BackupReader.OpenAsync(BackupFolder.View(folder), token);
+            var bytes = await backup.VerifyAsync(token);
+            await output.WriteLineAsync(FormattableString.Invariant(
+                $"{Describe(backup.Manifest)}, {bytes} bytes: backup verified{(whole is null ? "" : $" in {folder}")}"));
+            return backup;
+        }
+    }
+
+    /// <summary>Connections to the Milvus API, with the login in MILVUS_TOKEN.</summary>
+    public static Connections Connect(SslStreamCertificateContext? certificate) => new(
+        ClientToken.FromEnvironment() is { } token
+            ? new Metadata.Entry("authorization", Convert.ToBase64String(Encoding.UTF8.GetBytes(token)))
+            : null, certificate);
+
+    private static async Task<Deployment> OpenAsync(
+        HostOptions options, ProcessConnections connections, TextWriter output, TimeProvider time, CancellationToken ct)
+    {
+        var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, output, time, ct);
+        try
+        {
+            if (await deployment.FindMetadataErrorAsync(ct) is { } error)
+            {
+                // Not an error, because a backup is the way to save the rows when the current metadata is lost.
+                await output.WriteLineAsync($"WARNING the backup may lack later changes, because {error}");
+            }
+
+            return deployment;
+        }
+        catch
+        {
+            deployment.Dispose();
+            throw;
+        }
+    }
+
+    private static async Task RestoreCollectionAsync(
+        BackupReader backup, RestoreRequest request, CallInvoker invoker, TextWriter output, TimeProvider time, CancellationToken ct)
+    {
+        var (database, name) =
+            (request.Database ?? backup.Manifest.Collection.Database, request.Collection ?? backup.Manifest.Collection.Name);
+        var target = new RestoreTarget(invoker, request.Server, database, time);
         var said = time.GetTimestamp();
-        var job = new RestoreJob(backup, target, RandomNumberGenerator.GetHexString(8, lowercase: true), output, time);
+        var job = new RestoreJob(backup, target, RandomNumberGenerator.GetHexString(8, lowercase: true), output, time)
+        {
+            Shards = request.Shards,
+        };
         await job.RunAsync(name, async rows =>
         {
             if (time.GetElapsedTime(said) >= ProgressInterval)
@@ -94,14 +172,20 @@ internal static class BackupVerb
             CultureInfo.InvariantCulture,
             $"restored {backup.Manifest.Rows} rows into collection '{name}' of database '{database}' at {request.Server}"
             + $"{(job.IsLoaded ? ", loaded" : backup.Manifest.Collection.IsLoaded ? "; not loaded" : "; not loaded, as in the source")}"));
-        return 0;
     }
 
-    /// <summary>Connections to the Milvus API, with the login in MILVUS_TOKEN.</summary>
-    public static Connections Connect(SslStreamCertificateContext? certificate) => new(
-        ClientToken.FromEnvironment() is { } token
-            ? new Metadata.Entry("authorization", Convert.ToBase64String(Encoding.UTF8.GetBytes(token)))
-            : null, certificate);
+    private static async Task ListLeftOutAsync(DeploymentManifest? whole, TextWriter output)
+    {
+        foreach (var item in whole?.LeftOut ?? [])
+        {
+            await output.WriteLineAsync($"left out: {item}");
+        }
+    }
+
+    private static string Describe(DeploymentManifest whole) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{whole.Databases.Count(d => d.Name != "default") + 1} databases, {whole.Collections.Length} collections, "
+        + $"{whole.Aliases.Length} aliases, {whole.Access?.Users.Count ?? 0} users and {whole.Access?.Grants.Length ?? 0} grants");
 
     private static string Describe(BackupManifest manifest) => string.Create(
         CultureInfo.InvariantCulture,

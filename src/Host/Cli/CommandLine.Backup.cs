@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host.Security;
 
@@ -9,25 +10,32 @@ internal static partial class CommandLine
 {
     private static Command Backup(Func<ParseResult, Settings> load)
     {
-        var collection = new Argument<string>("collection") { Description = "Collection name or alias" };
+        var collection = new Argument<string?>("collection") { Description = "Collection name or alias", Arity = ArgumentArity.ZeroOrOne };
+        var all = new Option<bool>("--all") { Description = "Back up all databases, collections, aliases, users and grants" };
         var to = new Option<string>("--to") { Description = "Destination folder; must be empty or not exist yet", Required = true };
         var at = new Option<string?>("--at") { Description = "The point to back up: a tick (470621567287558144), "
             + "a time (2026-11-30T12:00:00Z) or a log entry (0/17, LOG@0/17); default: the latest" };
         var database = Database("The collection's database (default 'default')");
-        var backup = new Command("backup", "Back up the current or an earlier state of a collection to a folder. Read-only; "
+        var backup = new Command("backup", "Back up a collection, as it is or was, or the whole deployment to a folder. Read-only; "
             + "the server may be running or stopped. Exit codes: 0 success; 1 damaged data or disk full; 2 invalid arguments or "
             + "no such collection; 3 bucket or metadata store unreachable")
         {
-            collection, to, at, database,
+            collection, all, to, at, database,
         };
         backup.TreatUnmatchedTokensAsErrors = false;
-        backup.SetAction((parsed, ct) => GuardAsync(() => BackupVerb.BackupAsync(
-            load(parsed).Options,
-            new BackupRequest(
-                parsed.GetValue(database) ?? "default", parsed.GetValue(collection)!, parsed.GetValue(to)!, parsed.GetValue(at)),
-            Console.Out,
-            TimeProvider.System,
-            ct), Unreachable));
+        backup.SetAction((parsed, ct) => GuardAsync(() =>
+        {
+            var (name, point, within) = (parsed.GetValue(collection), parsed.GetValue(at), parsed.GetValue(database));
+            return parsed.GetValue(all) ? (name ?? point ?? within) is null
+                    ? BackupVerb.BackupAllAsync(load(parsed).Options, parsed.GetValue(to)!, Console.Out, TimeProvider.System, ct)
+                    : throw MiniMilvusException.Invalid("--all cannot be combined with a collection, --database or --at")
+                : BackupVerb.BackupAsync(
+                    load(parsed).Options,
+                    new BackupRequest(
+                        within ?? "default", name ?? throw MiniMilvusException.Invalid("expected a collection or --all, found neither"),
+                        parsed.GetValue(to)!, point),
+                    Console.Out, TimeProvider.System, ct);
+        }, Unreachable));
         return backup;
     }
 
@@ -38,22 +46,30 @@ internal static partial class CommandLine
         var collection = new Option<string?>("--collection") { Description = "Target collection (default: the original name)" };
         var database = Database("Target database (default: the original database)");
         var check = new Option<bool>("--check") { Description = "Verify the backup without restoring it" };
+        var shards = new Option<int?>("--shards") { Description = "The number of shards of each collection (default: as in the source)" };
+        var resume = new Option<bool>("--resume") { Description = "Continue the restore of a deployment: skip the names that exist" };
         var (certificate, key) = ClientCertificateOptions();
-        var restore = new Command("restore", "Restore a backup as a collection on a running server. "
-            + "The collection gets its final name on completion. Exit codes: 0 success; 1 damaged backup; "
+        var restore = new Command("restore", "Restore the backup of a collection or a deployment on a running server. "
+            + "A collection gets its final name on completion. Exit codes: 0 success; 1 damaged backup; "
             + "2 invalid arguments or name already in use; 3 server unreachable")
         {
-            from, to, collection, database, check, certificate, key,
+            from, to, collection, database, shards, resume, check, certificate, key,
         };
         restore.TreatUnmatchedTokensAsErrors = false;
         restore.SetAction((parsed, ct) => GuardAsync(() =>
         {
             var options = load(parsed).Options;
             var server = parsed.GetValue(to) ?? AddressOf(options);
-            return BackupVerb.RestoreAsync(
-                new RestoreRequest(parsed.GetValue(from)!, server, parsed.GetValue(database), parsed.GetValue(collection),
-                    parsed.GetValue(check)) { Certificate = ClientCertificate.Load(parsed.GetValue(certificate), parsed.GetValue(key)) },
-                Console.Out, TimeProvider.System, ct);
+            var request = new RestoreRequest(
+                parsed.GetValue(from)!, server, parsed.GetValue(database), parsed.GetValue(collection), parsed.GetValue(check))
+            {
+                Certificate = ClientCertificate.Load(parsed.GetValue(certificate), parsed.GetValue(key)),
+                Shards = parsed.GetValue(shards) is not (< 1 and var few)
+                    ? parsed.GetValue(shards)
+                    : throw MiniMilvusException.Invalid($"--shards: expected at least 1, found {few}"),
+                Resumes = parsed.GetValue(resume),
+            };
+            return BackupVerb.RestoreAsync(request, Console.Out, TimeProvider.System, ct);
         }, Unreachable));
         return restore;
     }

@@ -1,3 +1,5 @@
+using System.Globalization;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
@@ -8,6 +10,7 @@ namespace MiniMilvus.Maintenance.Backups;
 public sealed class BackupFolder : IDisposable
 {
     private const string Root = "objects";
+    private const string Collections = "collections";
     private readonly FolderLock _lock;
     private readonly bool _isOurs;
     private bool _isKept;
@@ -22,7 +25,10 @@ public sealed class BackupFolder : IDisposable
     /// <summary>For a new backup.</summary>
     /// <exception cref="MiniMilvusException">Invalid: something is there already; Conflict: another backup is being written
     /// there.</exception>
-    public static async ValueTask<BackupFolder> CreateAsync(string folder, CancellationToken ct)
+    public static ValueTask<BackupFolder> CreateAsync(string folder, CancellationToken ct) => CreateAsync(folder, isWhole: false, ct);
+
+    /// <param name="isWhole">For a whole deployment. It holds password hashes, so only the owner can read it.</param>
+    internal static async ValueTask<BackupFolder> CreateAsync(string folder, bool isWhole, CancellationToken ct)
     {
         var path = System.IO.Path.GetFullPath(folder);
         RequireEmpty(path);
@@ -31,6 +37,13 @@ public sealed class BackupFolder : IDisposable
         try
         {
             RequireEmpty(path);
+            if (isWhole && !OperatingSystem.IsWindows())
+            {
+                const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+                Directory.CreateDirectory(System.IO.Path.Combine(path, Root), OwnerOnly);
+                Directory.CreateDirectory(System.IO.Path.Combine(path, Collections), OwnerOnly);
+            }
+
             return new BackupFolder(path, held, isOurs, await LocalObjectStore.OpenAsync(new RealDisk(path), Root, ct));
         }
         catch
@@ -50,6 +63,13 @@ public sealed class BackupFolder : IDisposable
                 + $"found {(Directory.Exists(path) ? "a folder without it" : "none")}");
     }
 
+    /// <summary>The ordinary backup of one collection inside that of a deployment.</summary>
+    internal static string PathOf(string folder, CollectionId collection) =>
+        System.IO.Path.Combine(folder, Collections, collection.Value.ToString(CultureInfo.InvariantCulture));
+
+    internal async ValueTask<IObjectStore> CreateStoreAsync(CollectionId collection, CancellationToken ct) =>
+        await LocalObjectStore.OpenAsync(new RealDisk(Path), FormattableString.Invariant($"{Collections}/{collection.Value}/{Root}"), ct);
+
     /// <summary>The backup is finished.</summary>
     public void Keep() => _isKept = true;
 
@@ -58,6 +78,10 @@ public sealed class BackupFolder : IDisposable
         if (!_isKept)
         {
             Directory.Delete(System.IO.Path.Combine(Path, Root), recursive: true);
+            if (System.IO.Path.Combine(Path, Collections) is var collections && Directory.Exists(collections))
+            {
+                Directory.Delete(collections, recursive: true);
+            }
         }
 
         // The names go while the lock is still held: nobody else's are taken away.

@@ -19,10 +19,10 @@ namespace MiniMilvus.Maintenance.Backups;
 internal sealed record SealedRows(SegmentRecord Segment, SegmentReader Reader, ReadOnlyMemory<long> Ticks, int[]? Rows);
 
 /// <summary>
-/// A snapshot of a collection at one tick and one catalog revision: sealed segments, delete files, and the log after the checkpoints. It is
-/// read-only and works whether or not the server is running. Each log is read twice: first to find its end and its deletes, then up to the
-/// same end for its rows, so both passes exclude a transaction that becomes durable between them. Memory holds the deleted keys and the
-/// keys, ticks and one column of one segment.
+/// A snapshot of some collections at one tick and one catalog revision: sealed segments, delete files, and the log after the checkpoints.
+/// It is read-only and works whether or not the server is running. Each log is read twice, however many collections share it: first to find
+/// its end and its deletes, then up to the same end for its rows, so both passes exclude a transaction that becomes durable between them.
+/// Memory holds the deleted keys and the keys, ticks and one column of one segment.
 /// </summary>
 internal sealed class CollectionCut
 {
@@ -31,45 +31,46 @@ internal sealed class CollectionCut
     private readonly CatalogSnapshot _catalog;
     private readonly List<(LogInspection Log, LogPosition From)> _sources = [];
     private readonly Dictionary<PChannel, LogPosition> _until = [];
-    private CollectionRecord _collection;
-    private DeletesAtTick _deleted = new(Timestamp.Zero);
+    private readonly Dictionary<VChannel, (CollectionRecord Collection, DeletesAtTick Deleted)> _shards = [];
 
-    private CollectionCut(LogInspector logs, IObjectStore store, CatalogSnapshot catalog, CollectionRecord collection) =>
-        (_logs, _store, _catalog, _collection) = (logs, store, catalog, collection);
+    private CollectionCut(LogInspector logs, IObjectStore store, CatalogSnapshot catalog, List<CollectionRecord> collections) =>
+        (_logs, _store, _catalog, Collections) = (logs, store, catalog, collections);
 
-    public CollectionRecord Collection => _collection;
+    /// <summary>As they were at the tick.</summary>
+    public List<CollectionRecord> Collections { get; private set; }
 
     public CatalogSnapshot Catalog => _catalog;
 
     public Timestamp Tick { get; private set; }
 
-    public ImmutableArray<BackupShard> Shards => [.. _collection.Channels.Select(c => new BackupShard(c, _until[c.PChannel]))];
+    public ImmutableArray<BackupShard> ShardsOf(CollectionRecord collection) =>
+        [.. collection.Channels.Select(c => new BackupShard(c, _until[c.PChannel]))];
 
     /// <exception cref="MiniMilvusException"> Invalid: the point lies where nothing tells any more, or not yet, what was there; NotFound:
     /// no such entry; Corrupted, Unavailable: not all can be read, by this revision. </exception>
     public static async ValueTask<CollectionCut> OpenAsync(
         LogInspector logs, IObjectStore store, Func<CancellationToken, ValueTask<CatalogSnapshot>> catalog,
-        (string Database, string Name) of, BackupPoint point, DateTimeOffset now, CancellationToken ct)
+        Func<CatalogSnapshot, List<CollectionRecord>> select, BackupPoint point, DateTimeOffset now, CancellationToken ct)
     {
         // The logs first: what is truncated from then on is persisted in the catalog that is read behind them, also where there is no
         // checkpoint yet.
         var inspected = new List<LogInspection>();
-        foreach (var channel in Find(await catalog(ct), of).Channels.Select(c => c.PChannel).Distinct())
+        foreach (var channel in select(await catalog(ct)).SelectMany(c => c.Channels).Select(c => c.PChannel).Distinct())
         {
             inspected.Add(await logs.InspectAsync(channel.Name, ct));
         }
 
         var snapshot = await catalog(ct);
-        var cut = new CollectionCut(logs, store, snapshot, Find(snapshot, of));
+        var cut = new CollectionCut(logs, store, snapshot, select(snapshot));
         cut.Begin(inspected);
         cut.Tick = await cut.FindTickAsync(point, now, ct);
-        var knownFrom = HistoryStartOf(cut.Collection);
+        var knownFrom = cut.Collections.Select(HistoryStartOf).DefaultIfEmpty().Max();
         if (cut.Tick < knownFrom)
         {
             throw Refused(cut.Tick, $"at or above {Text(knownFrom)}, when the collection was truncated or altered");
         }
 
-        cut._collection = CollectionHistory.At(cut.Collection, cut.Tick);
+        cut.Collections = cut.Collections.ConvertAll(collection => CollectionHistory.At(collection, cut.Tick));
         // The cut ends at the last stored tick, but rows continue to expire while the log is idle.
         var readAt = point switch
         {
@@ -77,16 +78,22 @@ internal sealed class CollectionCut
             BackupPoint.Latest => Timestamp.Later(cut.Tick, Timestamp.FromUnixMilliseconds(now.ToUnixTimeMilliseconds())),
             _ => cut.Tick,
         };
-        cut._deleted = new DeletesAtTick(cut.Tick, TimeToLive.ExpiredAt(cut.Collection, readAt));
+        foreach (var collection in cut.Collections)
+        {
+            var deleted = new DeletesAtTick(cut.Tick, TimeToLive.ExpiredAt(collection, readAt));
+            collection.Channels.ToList().ForEach(channel => cut._shards[channel] = (collection, deleted));
+        }
+
         await cut.ReadDeletesAsync(ct);
         return cut;
     }
 
     /// <summary>Segment by segment; those without a row at the tick are left out.</summary>
-    public async IAsyncEnumerable<SealedRows> SealedAsync([EnumeratorCancellation] CancellationToken ct)
+    public async IAsyncEnumerable<SealedRows> SealedAsync(CollectionRecord collection, [EnumeratorCancellation] CancellationToken ct)
     {
-        foreach (var segment in _catalog.SegmentsOf(_collection.Id).Values
-            .Where(s => s.State == SegmentState.Flushed && s.MinTick <= Tick && IsThere(s.Partition)))
+        var deleted = _shards[collection.Channels[0]].Deleted;
+        foreach (var segment in _catalog.SegmentsOf(collection.Id).Values
+            .Where(s => s.State == SegmentState.Flushed && s.MinTick <= Tick && Has(collection, s.Partition)))
         {
             var reader = await SegmentReader.OpenAsync(_store, segment.ManifestPath, ct);
             if (reader.Manifest.Segment != segment.StoredId || reader.Manifest.Rows != segment.Rows)
@@ -97,7 +104,7 @@ internal sealed class CollectionCut
 
             var ticks = await reader.ReadTicksAsync(ct);
             var keys = await reader.ReadColumnAsync(reader.Manifest.PrimaryKey, ct);
-            var rows = _deleted.RowsLeft(segment.Partition, keys, ticks.Span, segment.RowsUntil.Value);
+            var rows = deleted.RowsLeft(segment.Partition, keys, ticks.Span, segment.RowsUntil.Value);
             if (rows is not { Length: 0 })
             {
                 yield return new SealedRows(segment, reader, rows is null ? ticks : rows.Select(r => ticks.Span[r]).ToArray(), rows);
@@ -109,10 +116,8 @@ internal sealed class CollectionCut
     /// <param name="bytesMax">So much is held at once; one message may be larger.</param>
     public async IAsyncEnumerable<FreshRows> FreshAsync(long bytesMax, [EnumeratorCancellation] CancellationToken ct)
     {
-        var held = new Dictionary<(VChannel, PartitionId, int), FreshRows>();
-        var persisted = _catalog.SegmentsOf(
-            _collection.Id).Values.Where(s => s.State != SegmentState.Growing).ToDictionary(s => s.Id);
-        var checkpoints = _collection.Channels.ToDictionary(c => c, c => _catalog.CheckpointOf(c)?.Position ?? LogPosition.Beginning);
+        var (held, heldBytes) = (new Dictionary<(VChannel, PartitionId, int), FreshRows>(), 0L);
+        var checkpoints = _shards.Keys.ToDictionary(c => c, c => _catalog.CheckpointOf(c)?.Position ?? LogPosition.Beginning);
         foreach (var (log, from) in _sources)
         {
             var (until, read) = (_until[new PChannel(log.Name)], from);
@@ -122,27 +127,32 @@ internal sealed class CollectionCut
                 // A replay skips what is persisted (S5). Below a shard's checkpoint all is, also in segments that are forgotten by now;
                 // the log is read from the lowest checkpoint of its shards.
                 if (message.Body is not InsertBody insert || message.CommitTick > Tick
-                    || persisted.GetValueOrDefault(insert.Segment)?.EndsBefore(message) == false
-                    || message.Position < checkpoints[message.Channel!.Value] || !IsThere(insert.Partition))
+                    || (_catalog.FindSegment(insert.Collection, insert.Segment) is { State: not SegmentState.Growing } persisted
+                        && !persisted.EndsBefore(message))
+                    || message.Position < checkpoints[message.Channel!.Value]
+                    || !Has(_shards[message.Channel.Value].Collection, insert.Partition))
                 {
                     continue;
                 }
 
                 var ticks = new long[insert.Rows.Count];
                 Array.Fill(ticks, (long)message.CommitTick.Value);
-                var left = _deleted.RowsLeft(insert.Partition, insert.Rows.PrimaryKeyColumn, ticks);
+                var left = _shards[message.Channel.Value].Deleted.RowsLeft(insert.Partition, insert.Rows.PrimaryKeyColumn, ticks);
                 if (left is not { Length: 0 })
                 {
                     // One schema version per segment: padding older rows with null vectors would exceed bytesMax.
                     var key = (message.Channel!.Value, insert.Partition, insert.SchemaVersion);
                     held.TryAdd(key, new FreshRows(key.Value, key.Partition, message.Position));
-                    held[key].Add(left is null ? insert.Rows : insert.Rows.Take(left), message.CommitTick, message.Position);
+                    var rows = left is null ? insert.Rows : insert.Rows.Take(left);
+                    held[key].Add(rows, message.CommitTick, message.Position);
+                    heldBytes += rows.Bytes;
                 }
 
-                if (held.Values.Sum(h => h.Bytes) >= bytesMax)
+                if (heldBytes >= bytesMax)
                 {
                     var largest = held.MaxBy(h => h.Value.Bytes);
                     held.Remove(largest.Key);
+                    heldBytes -= largest.Value.Bytes;
                     yield return largest.Value;
                 }
             }
@@ -160,19 +170,6 @@ internal sealed class CollectionCut
         }
     }
 
-    private static CollectionRecord Find(CatalogSnapshot catalog, (string Database, string Name) of)
-    {
-        if (catalog.FindCollection(of.Database, of.Name) is { State: DdlState.Created } found)
-        {
-            return found;
-        }
-
-        var names = catalog.Collections.Values.Where(c => c.Database == of.Database && c.State == DdlState.Created)
-            .Select(c => $"'{c.Name}'").Order(StringComparer.Ordinal).ToList();
-        throw MiniMilvusException.NotFound(ErrorReason.CollectionNotFound,
-            $"database '{of.Database}': expected a collection '{of.Name}', found {(names.Count > 0 ? string.Join(", ", names) : "none")}");
-    }
-
     // A record of cluster version 1 shows a truncation only by the age of its default partition.
     private static Timestamp HistoryStartOf(CollectionRecord collection) => Timestamp.Later(
         collection.RowsDroppedAt,
@@ -181,10 +178,10 @@ internal sealed class CollectionCut
 
     private void Begin(List<LogInspection> inspected)
     {
-        foreach (var channel in _collection.Channels.GroupBy(c => c.PChannel))
+        foreach (var channel in Collections.SelectMany(c => c.Channels).GroupBy(c => c.PChannel))
         {
             var log = inspected.Find(l => l.Name == channel.Key.Name)
-                ?? throw MiniMilvusException.Unavailable($"collection '{_collection.Name}' was recreated during the backup");
+                ?? throw MiniMilvusException.Unavailable($"a collection was created on log '{channel.Key}' during the backup");
             var begin = log.TruncatedUntil
                 ?? throw MiniMilvusException.Unavailable(
                     $"log '{log.Name}': expected its start position in the metadata, found no record of it");
@@ -199,16 +196,14 @@ internal sealed class CollectionCut
 
     private async ValueTask<Timestamp> FindTickAsync(BackupPoint point, DateTimeOffset now, CancellationToken ct)
     {
-        var segments = _catalog.SegmentsOf(_collection.Id).Values;
-        var latest = Timestamp.Later(
-            CollectionHistory.LastChangeOf(_collection),
-            segments.Aggregate(Timestamp.Zero, (last, s) => Timestamp.Later(last, s.MaxTick)));
+        var segments = Collections.SelectMany(c => _catalog.SegmentsOf(c.Id).Values).ToList();
+        var latest = Collections.Select(CollectionHistory.LastChangeOf).Concat(segments.Select(s => s.MaxTick)).DefaultIfEmpty().Max();
         foreach (var (log, _) in _sources)
         {
             latest = Timestamp.Later(latest, await BackupPoint.LastTickAsync(_logs, log, ct));
         }
 
-        foreach (var channel in _collection.Channels)
+        foreach (var channel in Collections.SelectMany(c => c.Channels))
         {
             latest = Timestamp.Later(latest, _catalog.CheckpointOf(channel)?.Tick ?? Timestamp.Zero);
         }
@@ -219,11 +214,11 @@ internal sealed class CollectionCut
             BackupPoint.AtEntry entry => await BackupPoint.TickOfAsync(_logs, LogOf(entry), entry.Position, ct),
             _ => latest,
         };
+        var created = Collections.Select(c => c.CreatedAt).DefaultIfEmpty().Max();
         var purged = segments.Aggregate(Timestamp.Zero, (last, s) => Timestamp.Later(last, s.PurgedUntil));
         return tick > latest && tick.UnixMilliseconds > now.ToUnixTimeMilliseconds() && point is BackupPoint.AtTick
             ? throw Refused(tick, FormattableString.Invariant($"not after now ({now:yyyy-MM-dd'T'HH:mm:ss.fff'Z'})"))
-            : tick < _collection.CreatedAt
-                ? throw Refused(tick, $"at or above {Text(_collection.CreatedAt)}, when the collection was created")
+            : tick < created ? throw Refused(tick, $"at or above {Text(created)}, when the collection was created")
             : tick < purged ? throw Refused(tick, $"at or above {Text(purged)}: compaction has removed the rows deleted before then (Q7)")
             : point is BackupPoint.AtTick && tick > latest ? latest : tick;
     }
@@ -236,12 +231,12 @@ internal sealed class CollectionCut
 
     private async ValueTask ReadDeletesAsync(CancellationToken ct)
     {
-        foreach (var file in _collection.Channels.SelectMany(c => _catalog.DeleteFilesOf(c).Values))
+        foreach (var (file, deleted) in _shards.SelectMany(s => _catalog.DeleteFilesOf(s.Key).Values, (s, f) => (f, s.Value.Deleted)))
         {
             var batch = await DeleteFile.ReadAsync(_store, file, ct);
             for (var i = 0; i < batch.Count; i++)
             {
-                _deleted.Add(new PartitionId(batch.Partitions.Span[i]), batch.Keys, i, batch.TickOf(i), batch.BeforeOf(i));
+                deleted.Add(new PartitionId(batch.Partitions.Span[i]), batch.Keys, i, batch.TickOf(i), batch.BeforeOf(i));
             }
         }
 
@@ -261,9 +256,10 @@ internal sealed class CollectionCut
                 until = message.Position.Next;
                 if (message.Body is DeleteBody delete)
                 {
+                    var deleted = _shards[message.Channel!.Value].Deleted;
                     for (var i = 0; i < delete.Keys.Count; i++)
                     {
-                        _deleted.Add(delete.Partition, delete.Keys, i, message.CommitTick, delete.BeforeIn(message));
+                        deleted.Add(delete.Partition, delete.Keys, i, message.CommitTick, delete.BeforeIn(message));
                     }
                 }
             }
@@ -277,7 +273,7 @@ internal sealed class CollectionCut
         }
     }
 
-    /// <summary>The collection's messages, and those of the whole log (ticks), up to <paramref name="until"/>.</summary>
+    /// <summary>The collections' messages, and those of the whole log (ticks), up to <paramref name="until"/>.</summary>
     private async IAsyncEnumerable<LogMessage> MessagesAsync(
         LogInspection log, LogPosition from, LogPosition until, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -293,14 +289,14 @@ internal sealed class CollectionCut
                 yield break;
             }
 
-            if (message is not null && (message.Channel is not { } channel || _collection.Channels.Contains(channel)))
+            if (message is not null && (message.Channel is not { } channel || _shards.ContainsKey(channel)))
             {
                 yield return message;
             }
         }
     }
 
-    private bool IsThere(PartitionId partition) => _collection.Partitions.Any(p => p.Id == partition);
+    private static bool Has(CollectionRecord collection, PartitionId partition) => collection.Partitions.Any(p => p.Id == partition);
 
     private static MiniMilvusException Refused(Timestamp tick, string expected) =>
         MiniMilvusException.Invalid($"--at {Text(tick)}: expected a point {expected}");

@@ -28,6 +28,9 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
     /// <summary>Whether <see cref="RunAsync"/> left the collection loaded.</summary>
     public bool IsLoaded { get; private set; }
 
+    /// <summary>The number of shards; null keeps that of the source.</summary>
+    internal int? Shards { get; init; }
+
     /// <param name="name">The collection's name there.</param>
     /// <param name="progress">Is told of rows that are durable.</param>
     /// <param name="ct">Ends it, and drops what there is of it.</param>
@@ -79,6 +82,15 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
     /// <summary>Collections that restores were making which did not end, or have not yet.</summary>
     public static IEnumerable<string> Unfinished(IEnumerable<string> names) => names.Where(n => n.Contains(Mark, StringComparison.Ordinal));
 
+    internal static async Task ReportUnfinishedAsync(IEnumerable<string> names, TextWriter output)
+    {
+        foreach (var left in Unfinished(names))
+        {
+            await output.WriteLineAsync(
+                $"note: collection '{left}' belongs to a running or interrupted restore; drop it if no restore is running");
+        }
+    }
+
     // Keys that were generated come back as they were, and later ones lie above them. Older backups name a user's key in the upper half.
     private Dictionary<string, string> KeyProperties() => backup.Manifest.Collection.Schema.PrimaryKey.IsAutoId
         ? new()
@@ -93,6 +105,7 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
     private async Task CreateAsync(string staged, CancellationToken ct)
     {
         var (collection, keyProperties) = (backup.Manifest.Collection, KeyProperties());
+        var (bare, shards) = (collection with { Indexes = [] }, Shards ?? collection.Channels.Length);
         var properties = collection.Properties.RemoveRange([TimeToLive.Property, .. keyProperties.Keys]);
         if (properties.TryGetValue(ConsistencyProperty, out var text)
             && !(Enum.TryParse<ConsistencyLevel>(text, ignoreCase: true, out var level) && level == collection.Consistency))
@@ -103,11 +116,11 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
 
         try
         {
-            await target.CreateAsync(staged, collection with { Indexes = [], Properties = properties }, keyProperties, ct);
+            await target.CreateAsync(staged, bare with { Properties = properties }, keyProperties, shards, ct);
         }
         catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotSupported && !properties.IsEmpty)
         {
-            await target.CreateAsync(staged, collection with { Indexes = [], Properties = properties.Clear() }, keyProperties, ct);
+            await target.CreateAsync(staged, bare with { Properties = properties.Clear() }, keyProperties, shards, ct);
             foreach (var key in properties.Keys)
             {
                 await RestorePropertyAsync(staged, key, ct);

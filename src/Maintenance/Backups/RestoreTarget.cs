@@ -48,15 +48,19 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
     /// <param name="more">
     /// Properties in addition to its own. The time to live is omitted: rows must not expire before they are counted.
     /// </param>
-    public async Task CreateAsync(
-        string name, CollectionRecord collection, IEnumerable<KeyValuePair<string, string>> more, CancellationToken ct)
+    public Task CreateAsync(
+        string name, CollectionRecord collection, IEnumerable<KeyValuePair<string, string>> more, CancellationToken ct) =>
+        CreateAsync(name, collection, more, collection.Channels.Length, ct);
+
+    internal async Task CreateAsync(
+        string name, CollectionRecord collection, IEnumerable<KeyValuePair<string, string>> more, int shards, CancellationToken ct)
     {
         var create = new CreateCollectionRequest
         {
             DbName = database,
             CollectionName = name,
             Schema = collection.Schema.ToWire(name).ToByteString(),
-            ShardsNum = collection.Channels.Length,
+            ShardsNum = shards,
             ConsistencyLevel = (ConsistencyLevel)collection.Consistency,
         };
         create.Properties.AddPairs(collection.Properties.Remove(TimeToLive.Property).SetItems(more));
@@ -237,7 +241,7 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
         }
     }
 
-    private async Task<T> CallAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> call, Func<T, Status> status, CancellationToken ct)
+    internal async Task<T> CallAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> call, Func<T, Status> status, CancellationToken ct)
     {
         var answer = await AnswerAsync(call, ct);
         Require(status(answer));

@@ -11,13 +11,13 @@ namespace MiniMilvus.Maintenance.Backups;
 /// Copies of a collection's files inside the backup's target, for a backup that garbage collection has overtaken. They outlive an attempt,
 /// so each further one copies only what has changed. Reads of other files go to the source.
 /// </summary>
-internal sealed class StagedFiles(IObjectStore source, IObjectStore target) : IObjectStore
+internal sealed class StagedFiles(IObjectStore source) : IObjectStore
 {
     private const string Prefix = "staged/";
 
-    private readonly HashSet<string> _keys = [];
+    private readonly Dictionary<string, IObjectStore> _copies = [];
 
-    public async Task UpdateAsync(CatalogSnapshot catalog, CollectionRecord collection, CancellationToken ct)
+    public async Task UpdateAsync(CatalogSnapshot catalog, CollectionRecord collection, IObjectStore target, CancellationToken ct)
     {
         // Small segments are the first to be compacted, and so the first to be copied.
         var manifests = catalog.SegmentsOf(collection.Id).Values.Where(s => s.State == SegmentState.Flushed).OrderBy(s => s.Bytes)
@@ -29,10 +29,10 @@ internal sealed class StagedFiles(IObjectStore source, IObjectStore target) : IO
             try
             {
                 var columns = (await SegmentReader.OpenAsync(this, manifest, ct)).Manifest.Files.Select(f => f.Path);
-                foreach (var key in columns.Prepend(manifest).Where(key => !_keys.Contains(key)))
+                foreach (var key in columns.Prepend(manifest).Where(key => !_copies.ContainsKey(key)))
                 {
                     await target.PutAsync(Prefix + key, new(await source.GetAsync(key, ct)), PutCondition.Always, ct);
-                    _keys.Add(key);
+                    _copies[key] = target;
                 }
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
@@ -49,18 +49,20 @@ internal sealed class StagedFiles(IObjectStore source, IObjectStore target) : IO
 
     public async Task RetainAsync(HashSet<string> manifests, CancellationToken ct)
     {
-        foreach (var key in _keys.Where(key => !manifests.Contains(ObjectPaths.ManifestOf(key))).ToList())
+        foreach (var (key, target) in _copies.Where(copy => !manifests.Contains(ObjectPaths.ManifestOf(copy.Key))).ToList())
         {
-            _keys.Remove(key);
+            _copies.Remove(key);
             await target.DeleteAsync(Prefix + key, ct);
         }
     }
 
     public ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) =>
-        _keys.Contains(key) ? target.GetAsync(Prefix + key, ct) : source.GetAsync(key, ct);
+        _copies.TryGetValue(key, out var target) ? target.GetAsync(Prefix + key, ct) : source.GetAsync(key, ct);
 
     public ValueTask<ReadOnlyMemory<byte>> GetRangeAsync(string key, long offset, long bytes, CancellationToken ct) =>
-        _keys.Contains(key) ? target.GetRangeAsync(Prefix + key, offset, bytes, ct) : source.GetRangeAsync(key, offset, bytes, ct);
+        _copies.TryGetValue(key, out var target)
+            ? target.GetRangeAsync(Prefix + key, offset, bytes, ct)
+            : source.GetRangeAsync(key, offset, bytes, ct);
 
     public ValueTask<ObjectInfo?> HeadAsync(string key, CancellationToken ct) => source.HeadAsync(key, ct);
 

@@ -1,3 +1,4 @@
+using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
@@ -7,39 +8,22 @@ using MiniMilvus.Proxy.Errors;
 namespace MiniMilvus.Proxy.Access;
 
 /// <summary>
-/// Carries users, roles and privileges from one server to another: all but root and the roles that every server has. Passwords go as the
-/// hashes that are kept of them.
+/// Carries users, roles and privileges from one server to another, with passwords as their stored hashes. As in Milvus, root is left out,
+/// unless an administrator asks for the <i>whole</i> state. Restoring that also replaces root's password and the grants of built-in roles.
 /// </summary>
-internal sealed class AccessBackupHandler(AccessChanges changes)
+internal sealed class AccessBackupHandler(AccessChanges changes, AccessControl control)
 {
-    public async ValueTask<BackupRBACMetaResponse> BackupAsync(CancellationToken ct)
+    public async ValueTask<BackupRBACMetaResponse> BackupAsync(BackupRBACMetaRequest request, string caller, CancellationToken ct)
     {
-        var access = await changes.ReadAsync(ct);
-        var backup = new RBACMeta();
-        foreach (var (name, user) in access.Users.Where(u => u.Key != AccessRecord.Root))
-        {
-            var info = new UserInfo { User = name, Password = user.PasswordHash };
-            info.Roles.AddRange(user.Roles.Select(r => new RoleEntity { Name = r }));
-            backup.Users.Add(info);
-        }
-
-        backup.Roles.AddRange(access.Roles.Where(r => !IsBuiltIn(r.Key))
-            .Select(r => new RoleEntity { Name = r.Key, Description = r.Value }));
-        backup.Grants.AddRange(access.Grants.Select(RoleHandler.ToWire));
-        foreach (var (name, members) in access.PrivilegeGroups)
-        {
-            var group = new PrivilegeGroupInfo { GroupName = name };
-            group.Privileges.AddRange(members.Select(m => new PrivilegeEntity { Name = m }));
-            backup.PrivilegeGroups.Add(group);
-        }
-
+        var (access, isWhole) = (await changes.ReadAsync(ct), IsWhole(request.Base, caller));
+        var backup = AccessMapping.ToWire(isWhole ? access : access with { Users = access.Users.Remove(AccessRecord.Root) });
         return new BackupRBACMetaResponse { Status = StatusMapper.Success(), RBACMeta = backup };
     }
 
     /// <summary>All of it, or, when one of its names is taken here, nothing.</summary>
-    public ValueTask<Status> RestoreAsync(RBACMeta? backup, CancellationToken ct)
+    public ValueTask<Status> RestoreAsync(RestoreRBACMetaRequest request, string caller, CancellationToken ct)
     {
-        backup ??= new RBACMeta();
+        var (backup, isWhole) = (request.RBACMeta ?? new RBACMeta(), IsWhole(request.Base, caller));
         if (backup.Users.FirstOrDefault(u => !PasswordHash.IsOne(u.Password)) is { } foreign)
         {
             throw MiniMilvusException.Invalid(
@@ -47,12 +31,26 @@ internal sealed class AccessBackupHandler(AccessChanges changes)
                 + "create the user with a new password");
         }
 
-        return changes.ChangeAsync(access => Add(access, backup), ct);
+        return changes.ChangeAsync(access => Add(isWhole ? ReplaceBuiltIn(access, backup) : access, backup), ct);
     }
+
+    private bool IsWhole(MsgBase? request, string caller) => request?.Properties.ContainsKey(AccessMapping.WholeKey) == true
+        && (control.IsAdministrator(caller)
+            ? true
+            : throw MiniMilvusException.Invalid("only an administrator can back up or restore the credentials of root"));
+
+    /// <summary>Otherwise, a grant of public that the source had revoked would remain.</summary>
+    private static AccessRecord ReplaceBuiltIn(AccessRecord access, RBACMeta backup) => access with
+    {
+        Grants = access.Grants.RemoveAll(grant => AccessMapping.IsBuiltIn(grant.Role)),
+        Users = backup.Users.FirstOrDefault(user => user.User == AccessRecord.Root) is { } root
+            ? access.Users.SetItem(root.User, access.Users[root.User] with { PasswordHash = root.Password })
+            : access.Users,
+    };
 
     private static AccessRecord Add(AccessRecord access, RBACMeta backup)
     {
-        foreach (var role in backup.Roles.Where(r => !IsBuiltIn(r.Name)))
+        foreach (var role in backup.Roles.Where(r => !AccessMapping.IsBuiltIn(r.Name)))
         {
             ThrowIfTaken(access.Roles.ContainsKey(role.Name), "role", role.Name);
             access = access with { Roles = access.Roles.Add(role.Name, role.Description) };
@@ -86,8 +84,6 @@ internal sealed class AccessBackupHandler(AccessChanges changes)
 
         return access with { Grants = [.. access.Grants.Union(backup.Grants.Select(RoleHandler.FromWire))] };
     }
-
-    private static bool IsBuiltIn(string role) => role is AccessRecord.AdminRole or AccessRecord.PublicRole;
 
     private static void ThrowIfTaken(bool isTaken, string what, string name)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
@@ -95,19 +96,9 @@ internal sealed class RoleHandler(AccessChanges changes, SchemaValidator names)
                 g => g.Role == role && (type.Length == 0 || g.Object == type) && (name.Length == 0 || g.ObjectName == name)
                     && (database is Privileges.All || g.Database == database || g.Database == Privileges.All))
             .OrderBy(g => $"{g.Object}/{g.Database}.{g.ObjectName}/{g.Privilege}", StringComparer.Ordinal) // Milvus's key order
-            .Select(ToWire));
+            .Select(AccessMapping.ToWire));
         return answer;
     }
-
-    public static GrantEntity ToWire(GrantRecord grant) => new()
-    {
-        Role = new RoleEntity { Name = grant.Role }, Object = new ObjectEntity { Name = grant.Object }, ObjectName = grant.ObjectName,
-            DbName = grant.Database,
-        Grantor = new GrantorEntity
-        {
-            User = new UserEntity { Name = grant.Grantor }, Privilege = new PrivilegeEntity { Name = grant.Privilege }
-        },
-    };
 
     public static GrantRecord FromWire(GrantEntity grant) => new(
         grant.Role?.Name ?? "", grant.Grantor?.Privilege?.Name ?? "", grant.Object?.Name

@@ -63,10 +63,11 @@ public sealed partial class MilvusGrpcService
         RunStatus(context, ct => _handlers.PrivilegeGroups.OperateAsync(request, ct));
 
     public override Task<BackupRBACMetaResponse> BackupRBAC(BackupRBACMetaRequest request, ServerCallContext context) =>
-        Run(context, _handlers.AccessBackup.BackupAsync, status => new BackupRBACMetaResponse { Status = status });
+        Run(context, ct => _handlers.AccessBackup.BackupAsync(request, Caller(context), ct),
+            status => new BackupRBACMetaResponse { Status = status });
 
     public override Task<WireStatus> RestoreRBAC(RestoreRBACMetaRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.AccessBackup.RestoreAsync(request.RBACMeta, ct));
+        RunStatus(context, ct => _handlers.AccessBackup.RestoreAsync(request, Caller(context), ct));
 
     private static Requester? RequesterOf(ServerCallContext context) => AccessInterceptor.RequesterOf(context);
 

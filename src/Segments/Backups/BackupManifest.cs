@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
@@ -42,7 +43,10 @@ public sealed record BackupManifest
     /// <summary>JSON whose last property is the checksum of all that stands before it.</summary>
     public byte[] Encode() => ManifestChecksum.Append(JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupManifest));
 
-    public static BackupManifest Decode(ReadOnlySpan<byte> json, string name)
+    public static BackupManifest Decode(ReadOnlySpan<byte> json, string name) =>
+        Decode(json, name, BackupJson.Default.BackupManifest, manifest => manifest.FormatVersion);
+
+    internal static T Decode<T>(ReadOnlySpan<byte> json, string name, JsonTypeInfo<T> type, Func<T, int> versionOf)
     {
         if (!ManifestChecksum.Require(json, name))
         {
@@ -52,12 +56,12 @@ public sealed record BackupManifest
 
         try
         {
-            var manifest = JsonSerializer.Deserialize(json, BackupJson.Default.BackupManifest)
+            var manifest = JsonSerializer.Deserialize(json, type)
                 ?? throw MiniMilvusException.Corrupted($"{name}: expected a backup's manifest, found null");
-            return manifest.FormatVersion == CurrentVersion
+            return versionOf(manifest) == CurrentVersion
                 ? manifest
                 : throw MiniMilvusException.Corrupted($"{name}: expected a backup of version {CurrentVersion}, "
-                    + $"found version {manifest.FormatVersion}; upgrade MiniMilvus to read it");
+                    + $"found version {versionOf(manifest)}; upgrade MiniMilvus to read it");
         }
         catch (Exception e) when (e is JsonException or NotSupportedException or ArgumentException or InvalidOperationException)
         {
@@ -70,4 +74,5 @@ public sealed record BackupManifest
     JsonSourceGenerationOptions(WriteIndented = true, NewLine = "\n", UseStringEnumConverter = true, RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(BackupManifest))]
+[JsonSerializable(typeof(DeploymentManifest))]
 internal sealed partial class BackupJson : JsonSerializerContext;

@@ -1,0 +1,61 @@
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Segments.Backups;
+using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Objects;
+
+namespace MiniMilvus.Maintenance.Backups;
+
+/// <summary>Backs up every collection, and then the databases, aliases, users and grants of the same catalog revision.</summary>
+internal static class DeploymentBackup
+{
+    /// <returns>IsComplete is false if a collection was left out because it is known to be damaged (D6).</returns>
+    public static async Task<(DeploymentManifest Manifest, bool IsComplete)> WriteAsync(
+        BackupRun run, BackupFolder folder, TimeProvider time, CancellationToken ct)
+    {
+        var catalog = await run.RunAsync(
+            catalog => [.. Usable(catalog).Where(c => !IsDamaged(catalog, c))], id => folder.CreateStoreAsync(id, ct),
+            new BackupPoint.Latest(), ct);
+        var damaged = Usable(catalog).Where(c => IsDamaged(catalog, c)).ToList();
+        var manifest = new DeploymentManifest
+        {
+            TakenAt = time.GetUtcNow(),
+            Databases = [.. catalog.Databases.Values.OrderBy(database => database.Id)],
+            Collections = [.. run.Finished.Keys.OrderBy(id => id.Value)],
+            Aliases = [.. catalog.Aliases.Values.Where(alias => run.Finished.ContainsKey(alias.Collection)).OrderBy(a => a.CreatedAt)],
+            Access = catalog.Access,
+            LeftOut =
+            [
+                .. damaged.Select(c => $"collection '{c.Name}' of database '{c.Database}', whose files are damaged; run doctor"),
+                .. Omissions(catalog).Where(item => item.Count > 0).Select(item => $"{item.What} ({item.Count})"),
+                "idempotency keys, subscription tokens and past states of rows",
+            ],
+        };
+        await folder.Store.PutAsync(DeploymentManifest.Key, new(manifest.Encode()), PutCondition.Always, ct);
+        return (manifest, damaged.Count == 0);
+    }
+
+    /// <summary>Returns null for the backup of a single collection, and for an unfinished one.</summary>
+    public static async Task<DeploymentManifest?> FindAsync(IObjectStore store, CancellationToken ct) =>
+        await store.HeadAsync(DeploymentManifest.Key, ct) is null
+            ? null
+            : DeploymentManifest.Decode((await store.GetAsync(DeploymentManifest.Key, ct)).Span);
+
+    private static IEnumerable<CollectionRecord> Usable(CatalogSnapshot catalog) =>
+        catalog.Collections.Values.Where(c => c.State == DdlState.Created && !IsBeingRestored(c)).OrderBy(c => c.Id.Value);
+
+    private static bool IsBeingRestored(CollectionRecord collection) => RestoreJob.Unfinished([collection.Name]).Any();
+
+    private static bool IsDamaged(CatalogSnapshot catalog, CollectionRecord collection) => collection.Channels.Any(catalog.HasDamage);
+
+    private static (string What, int Count)[] Omissions(CatalogSnapshot catalog) =>
+    [
+        ("snapshots", catalog.Snapshots.Count),
+        ("named subscriptions", catalog.Subscriptions.Values.Count(subscription => subscription.IsNamed)),
+        ("rows of unfinished imports", catalog.Imports.Values.Count(import => !import.HasEnded)),
+        ("collections of unfinished restores", catalog.Collections.Values.Count(IsBeingRestored)),
+        ("resource groups", catalog.ResourceGroups.All.Count(group => group.Name != ResourceGroup.Default)),
+        ("replica counts that a load request set", Usable(catalog).Count(c => c.Replicas > 1)),
+        ("the age of rows, in collections with a time to live", Usable(catalog).Count(c => TimeToLive.Of(c) is not null)),
+        ("descriptions of users", catalog.Access?.Users.Values.Count(user => user.Description.Length > 0) ?? 0),
+    ];
+}
