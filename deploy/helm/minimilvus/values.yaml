@@ -26,6 +26,30 @@ settings: {}
 # Admits traffic to the role ports, the bundled etcd and the bundled MinIO only from this release's pods.
 networkPolicy: true
 
+# The pods of each role prefer different zones. If true, a log store waits for a node in a zone that keeps the spread even.
+requireZones: false
+
+# A CronJob that backs up the whole deployment. It also accepts image, settings, extraEnv, secretMounts, nodeSelector and tolerations.
+backup:
+  # An existing PersistentVolumeClaim with space for keep + 1 backups. If empty, no backups are taken.
+  claimName: ""
+  schedule: "0 3 * * *"
+  keep: 7
+  resources:
+    requests: { cpu: 100m }
+    limits: { memory: 4Gi }
+
+# A PodMonitor and a PrometheusRule, which need the Prometheus Operator.
+alerts:
+  enabled: false
+  # The labels by which your Prometheus selects them.
+  labels: {}
+  searchLatencyMs: 1000
+  # A little below QueryNode:GrowingBytesMax, which is a fifth of a query node's memory limit by default, up to 2 GiB.
+  growingBytes: 700MiB
+  # The working set includes mapped files, so it can approach the memory limit without harm. 0 omits the alert.
+  workingSetBytes: 0
+
 etcd:
   # A single member without authentication, for evaluation. In production, set this to false and list your endpoints.
   bundled: true
@@ -56,36 +80,36 @@ s3:
 #   extraEnv       further environment variables, such as a password from a Secret
 #   secretMounts   names of Secrets to mount at /etc/minimilvus/NAME, such as certificates
 #   podAnnotations, nodeSelector, tolerations
-# The server sizes its buffers and caches from the memory limit.
+# The server sizes its buffers and caches from the memory limit, and fills them. Leave out the memory request: it then equals the limit.
 coordinator:
   replicas: 2
   resources:
-    requests: { cpu: 100m, memory: 256Mi }
+    requests: { cpu: 100m }
     limits: { memory: 1Gi }
 
 proxy:
   replicas: 2
   resources:
-    requests: { cpu: 100m, memory: 256Mi }
+    requests: { cpu: 100m }
     limits: { memory: 2Gi }
 
 streamingNode:
   replicas: 2
   resources:
-    requests: { cpu: 100m, memory: 256Mi }
+    requests: { cpu: 100m }
     limits: { memory: 2Gi }
 
 # Each pod caches up to 16 GiB of the bucket in an emptyDir volume, which is sized from the setting "Cache:DiskBytesMax".
 queryNode:
   replicas: 2
   resources:
-    requests: { cpu: 100m, memory: 512Mi }
+    requests: { cpu: 100m }
     limits: { memory: 4Gi }
 
 dataNode:
   replicas: 2
   resources:
-    requests: { cpu: 100m, memory: 256Mi }
+    requests: { cpu: 100m }
     limits: { memory: 4Gi }
 
 logStore:
@@ -93,7 +117,7 @@ logStore:
   replicas: 3
   storage: { size: 10Gi, className: "" }
   resources:
-    requests: { cpu: 100m, memory: 256Mi }
+    requests: { cpu: 100m }
     limits: { memory: 1Gi }
 
 service:

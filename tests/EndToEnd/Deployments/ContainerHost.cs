@@ -41,6 +41,15 @@ internal sealed partial class ContainerHost : IAsyncDisposable
         }
     }
 
+    /// <summary>Runs a job to its successful end, and returns its output.</summary>
+    public async Task<string> RunAsync(Container job)
+    {
+        await CreateFilesAsync(job);
+        var (code, output) = await ExecAsync(job, job.Command);
+        Assert.True(code == 0, output);
+        return output;
+    }
+
     /// <summary>Writes through one client and reads through the other, before and after the active coordinator is killed.</summary>
     public async Task AssertServesAsync(MilvusClient writer, MilvusClient reader)
     {
@@ -93,7 +102,7 @@ internal sealed partial class ContainerHost : IAsyncDisposable
         });
     }
 
-    private string Root(Container container) => Path.Combine(_folder.Path, container.Name);
+    public string Root(Container container) => Path.Combine(_folder.Path, container.Name);
 
     private Task<(int Code, string Output)> ExecAsync(Container container, string[] command) =>
         Tools.RunAsync(TimeSpan.FromMinutes(1), "env", CommandLine(container, command));

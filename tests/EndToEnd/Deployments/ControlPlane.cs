@@ -44,7 +44,7 @@ internal sealed class ControlPlane : IAsyncDisposable
             $"--service-account-signing-key-file={_certificates.ClientKey}");
         await BackgroundProcess.WaitAsync(_servers, () => TryAsync("kubectl", "get", "--raw=/readyz"));
         Start("kube-controller-manager", $"--kubeconfig={Config}", "--secure-port=0", "--leader-elect=false",
-            "--controllers=deployment,replicaset,statefulset,disruption,serviceaccount");
+            "--controllers=deployment,replicaset,statefulset,disruption,serviceaccount,job");
         await RunAsync("kubectl", "create", "namespace", "test");
         await RunAsync("kubectl", "label", "namespace", "test", "pod-security.kubernetes.io/enforce=restricted");
         await BackgroundProcess.WaitAsync(_servers, () => TryAsync("kubectl", "get", "serviceaccount", "default"));

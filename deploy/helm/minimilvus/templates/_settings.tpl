@@ -17,7 +17,7 @@
   {{- $_ := set $settings "InternalTls:CaPemPath" "/etc/minimilvus-roles/ca.crt" }}
 {{- end }}
 
-{{- if ne .role "proxy" }}
+{{- if not (has .role (list "proxy" "backup")) }}
   {{- $_ := set $settings "RolePort" 19540 }}
   {{- $_ := set $fields "RoleListen" "status.podIP" }}
 {{- end }}
@@ -36,7 +36,8 @@
 
 {{- if eq .role "logstore" }}
   {{- $_ := set $settings "LogStore:AppendPort" 19541 }}
-  {{- $_ := set $fields "LogStore:Zone" "spec.nodeName" }}
+  {{- /* Kubernetes 1.35 can copy the node's zone to the pod. Otherwise it is empty, and any three stores may hold a segment. */}}
+  {{- $_ := set $fields "LogStore:Zone" ($all.requireZones | default false | ternary "metadata.labels['topology.kubernetes.io/zone']" "spec.nodeName") }}
 {{- else }}
   {{- $_ := set $settings "Woodpecker:Storage:Type" (ternary "Quorum" "Default" (gt (int $all.logStore.replicas) 0)) }}
   {{- $_ := set $settings "StorageType" "Remote" }}
@@ -76,7 +77,7 @@
 {{- end }}
 {{- range $key, $path := $fields }}
 - name: MINIMILVUS__{{ replace ":" "__" $key }}
-  valueFrom: { fieldRef: { fieldPath: {{ $path }} } }
+  valueFrom: { fieldRef: { fieldPath: {{ quote $path }} } }
 {{- end }}
 {{- range .values.extraEnv }}
 - {{ toJson . }}

@@ -51,6 +51,13 @@ spec:
           whenUnsatisfiable: {{ eq $role "logstore" | ternary "DoNotSchedule" "ScheduleAnyway" }}
           labelSelector:
             matchLabels: {{- include "minimilvus.labels" $component | nindent 14 }}
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          nodeTaintsPolicy: Honor
+          # DoNotSchedule also excludes nodes without a zone.
+          whenUnsatisfiable: {{ and (eq $role "logstore") ($.Values.requireZones | default false) | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          labelSelector:
+            matchLabels: {{- include "minimilvus.labels" $component | nindent 14 }}
       containers:
         - name: {{ $role }}
           image: {{ $values.image | default $.Values.image | quote }}

@@ -1,0 +1,109 @@
+{{- /* The conditions of the table in docs/operating/monitoring.md. */}}
+{{- with .Values.alerts }}
+{{- if .enabled }}
+{{- $job := printf "job=\"%s/%s-nodes\"" $.Release.Namespace $.Release.Name }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- include "minimilvus.metadata" (list $ "nodes") | nindent 2 }}
+  {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "minimilvus.labels" (list $ "") | nindent 6 }}
+      app.kubernetes.io/part-of: minimilvus-nodes
+  podMetricsEndpoints: [{ port: http }]
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "minimilvus.metadata" (list $ "alerts") | nindent 2 }}
+  {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  groups:
+    - name: minimilvus
+      rules:
+        - alert: MiniMilvusNoLeader
+          expr: absent(minimilvus_cluster_leader{ {{- $job }}} == 1)
+          for: 2m
+          labels: { severity: critical }
+          annotations: { summary: "No coordinator reports that it leads, so faults and broken links are not reported either." }
+        {{- range $kind, $metric := dict "Disk" "minimilvus_woodpecker_disk" "Memory" "minimilvus_woodpecker_memory" "Backlog" "milvus_streamingnode_wal_backlog" }}
+        - alert: MiniMilvus{{ $kind }}Pressure
+          expr: {{ $metric }}_pressure{ {{- $job }}} > 0
+          for: 10m
+          labels: { severity: warning }
+          annotations: { summary: "Appends are delayed, and at 1 they are rejected." }
+        {{- end }}
+        - alert: MiniMilvusFlushBudgetSpent
+          expr: minimilvus_woodpecker_flush_budget{ {{- $job }}} < 10
+          for: 30m
+          labels: { severity: info }
+          annotations: { summary: "Small writes to the bucket wait for the flush interval." }
+        - alert: MiniMilvusBrokenLink
+          expr: minimilvus_cluster_broken_links{ {{- $job }}} > 0
+          for: 2m
+          labels: { severity: warning }
+          annotations: { summary: "A process cannot reach another, or a store. Run minimilvus doctor." }
+        - alert: MiniMilvusLastingFault
+          expr: minimilvus_cluster_faults{ {{- $job }}, kind!="pending_erasure"} > 0
+          for: 2m
+          labels: { severity: critical }
+          annotations: { summary: "A lasting fault affects a collection. Run minimilvus doctor." }
+        - alert: MiniMilvusDamagedFiles
+          expr: minimilvus_scrub_damaged{ {{- $job }}} > 0
+          labels: { severity: critical }
+          annotations: { summary: "The scrub has found damage. Run minimilvus verify." }
+        - alert: MiniMilvusFailingRequests
+          expr: |
+            sum(rate(milvus_proxy_req_count{ {{- $job }}, status!~"success|cancelled"}[5m]))
+              > 0.05 * sum(rate(milvus_proxy_req_count{ {{- $job }}}[5m]))
+          for: 10m
+          labels: { severity: warning }
+          annotations: { summary: "More than 5% of the requests fail." }
+        - alert: MiniMilvusSlowSearches
+          expr: |
+            histogram_quantile(0.99, sum by (le, function_name) (
+              rate(milvus_proxy_req_latency_bucket{ {{- $job }}, function_name=~"Search|HybridSearch|Query"}[5m]))) > {{ .searchLatencyMs | default 1000 }}
+          for: 10m
+          labels: { severity: warning }
+          annotations: { summary: "Reads are slow. If minimilvus_querynode_rows_waiting_for_graph is rising, ingest is outpacing indexing." }
+        - alert: MiniMilvusLowRecall
+          expr: minimilvus_querynode_recall{ {{- $job }}} < 0.9 and minimilvus_querynode_recall_samples >= 5
+          for: 30m
+          labels: { severity: warning }
+          annotations: { summary: "Sampled searches miss more than a tenth of the nearest rows." }
+        - alert: MiniMilvusUnindexedFilter
+          expr: |
+            sum(rate(minimilvus_querynode_filter_scanned_rows{ {{- $job }}}[10m]))
+              > 100000 * sum(rate(milvus_querynode_sq_req_count{ {{- $job }}}[10m]))
+          for: 30m
+          labels: { severity: info }
+          annotations: { summary: "Filters scan more than 100,000 rows per request." }
+        - alert: MiniMilvusDeletedRowsAccumulate
+          expr: delta(minimilvus_querynode_deleted_rows{ {{- $job }}}[1h]) > 100000
+          for: 3h
+          labels: { severity: warning }
+          annotations: { summary: "Compaction is not purging deleted rows from memory." }
+        - alert: MiniMilvusGrowingMemoryNearlyFull
+          expr: minimilvus_querynode_growing_bytes{ {{- $job }}} > {{ .growingBytes | default "700MiB" | include "minimilvus.bytes" }}
+          for: 5m
+          labels: { severity: warning }
+          annotations: { summary: "At QueryNode:GrowingBytesMax, reads of new rows fail." }
+        - alert: MiniMilvusLogSegmentsAccumulate
+          expr: |
+            minimilvus_woodpecker_gc_failed_logs{ {{- $job }}} > 0
+              or woodpecker_compaction_damaged_segments{ {{- $job }}} > 0
+              or woodpecker_compaction_stopped{ {{- $job }}} > 0
+          for: 15m
+          labels: { severity: warning }
+          annotations: { summary: "Old log segments are not compacted or deleted. See the server log." }
+        {{- with .workingSetBytes }}
+        - alert: MiniMilvusLargeWorkingSet
+          expr: dotnet_process_memory_working_set{ {{- $job }}} > {{ include "minimilvus.bytes" . }}
+          for: 15m
+          labels: { severity: info }
+          annotations: { summary: "The working set, which includes mapped files, is large." }
+        {{- end }}
+{{- end }}
+{{- end }}
