@@ -18,6 +18,9 @@ internal sealed class Ledger(string collection)
 
     public string Collection => collection;
 
+    /// <summary>Of the inserted vectors. <see cref="AssertBySearchAsync"/> needs the default.</summary>
+    public int Dimensions { get; init; } = Dimension;
+
     public int Acked => _acked.Count;
 
     /// <summary>
@@ -26,16 +29,18 @@ internal sealed class Ledger(string collection)
     public static bool IsNoAnswer(Exception e) =>
         e is RpcException or MilvusException { IsRetriable: true } or MilvusException { IsOutcomeUnknown: true };
 
-    public static float[] VectorOf(long key)
+    public static float[] VectorOf(long key) => VectorOf(key, Dimension);
+
+    public static float[] VectorOf(long key, int dimensions)
     {
         var random = new Random((int)(key * 2_654_435_761 % int.MaxValue));
-        return [.. Enumerable.Range(0, Dimension).Select(_ => (random.NextSingle() * 2) - 1)];
+        return [.. Enumerable.Range(0, dimensions).Select(_ => (random.NextSingle() * 2) - 1)];
     }
 
     public async Task CreateAsync(MilvusClient client)
     {
         var created = await client.CreateCollectionAsync(
-            collection, [FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.CreateFloatVector("vector", Dimension)]);
+            collection, [FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.CreateFloatVector("vector", Dimensions)]);
         await created.CreateIndexAsync("vector", IndexType.Hnsw, SimilarityMetricType.L2);
         await created.LoadAsync();
         await created.WaitForCollectionLoadAsync();
@@ -50,7 +55,7 @@ internal sealed class Ledger(string collection)
             await client.GetCollection(collection).InsertAsync(
             [
                 FieldData.Create<long>("id", keys),
-                FieldData.CreateFloatVector("vector", (float[])[.. keys.SelectMany(VectorOf)], Dimension),
+                FieldData.CreateFloatVector("vector", (float[])[.. keys.SelectMany(key => VectorOf(key, Dimensions))], Dimensions),
             ]);
         }
         catch (Exception e) when ((isNoAnswer ?? IsNoAnswer)(e))
