@@ -35,7 +35,7 @@ public static class DeploymentMark
         var there = await FindAsync(objects, ct);
         if (there is not null && FindMismatch(there, await meta.RangeAsync(MetaKey, ct), place) is { } mismatch)
         {
-            throw OutdatedMetadata.Error(mismatch);
+            throw there.IsInactive ? MiniMilvusException.Invalid(mismatch) : OutdatedMetadata.Error(mismatch);
         }
 
         if (await FindAsync(meta, ct) is null)

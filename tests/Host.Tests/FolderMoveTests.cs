@@ -105,7 +105,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
 
         Assert.True(kills > 3 && servedBetween > 3, $"{kills} kills; the folder was served after {servedBetween}");
         await ServeAsync(Remote, async server => Assert.Equal(_rows, await CountAsync(server, "books")));
-        Assert.Contains("the database was moved to bucket 'books'", await FindRejectionAsync(Local), StringComparison.Ordinal);
+        Assert.Matches(@"was moved to bucket 'books' with root path '\w*' \(--storageType remote\)$", await FindRejectionAsync(Local));
         Assert.Contains("already in", await MoveAsync(Local), StringComparison.Ordinal);
     }
 

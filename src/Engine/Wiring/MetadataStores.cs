@@ -73,7 +73,7 @@ internal sealed class MetadataStores(
     {
         MetadataStoreKind.Folder => $"folder {Folder}",
         MetadataStoreKind.Etcd => $"etcd {string.Join(',', options.Etcd.Endpoints)} with root path '{options.Etcd.RootPath}'",
-        _ => Remote.DataPlace,
+        _ => $"{Remote.DataPlace} with root path '{options.Minio.RootPath}'",
     };
 
     public async Task<IMetaStore> OwnAsync(MetadataStoreKind kind, CancellationToken ct)
