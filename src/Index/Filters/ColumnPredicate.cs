@@ -39,15 +39,6 @@ public sealed class ColumnPredicate
     /// <summary>Compiles a validated filter. Columns are looked up by field id; a missing one reads as null or the default value.</summary>
     public static ColumnPredicate Compile(FilterExpression filter) => new(filter);
 
-    /// <summary>Use scalar indexes only if they select at most 1/16 of the rows. Above that, a full scan is as cheap.</summary>
-    private const int RowsPerCandidateMin = 16;
-
-    /// <summary>
-    /// The maximum number of scalar index lookups per segment. It is limited because a lookup cannot be canceled. Conditions beyond the
-    /// limit are evaluated without an index.
-    /// </summary>
-    private const int LookupsMax = 1024;
-
     /// <summary>The number of 64-bit words in a bitmap of the rows.</summary>
     public static int WordsFor(int rows) => (int)((rows + 63L) >> 6);
 
@@ -59,17 +50,10 @@ public sealed class ColumnPredicate
         Evaluate(columns, rows, into, seed: 0, firstRow: 0, words: null, picked: default, cancellationToken);
 
     /// <summary>Uses scalar indexes to find the rows that may match. Returns null if the indexes are not selective enough.</summary>
-    public BitSet? FindFew(FindValues find, int rows) => FindCandidates(find, rows)?.Of(rows);
+    public BitSet? FindFew(FindValues find, int rows) => FilterRows.Find(_filter, find, rows)?.Of(rows);
 
     /// <summary>Estimates the number of rows that <see cref="FindFew"/> would return, without building the bitmap.</summary>
-    public long? CountFew(FindValues find, int rows) => FindCandidates(find, rows)?.CountOf(rows);
-
-    private FoundRows? FindCandidates(FindValues find, int rows)
-    {
-        int lookups = 0;
-        return FilterRows.Find(
-            _filter, (key, range) => ++lookups <= LookupsMax ? find(key, range) : null, rows, rows / RowsPerCandidateMin);
-    }
+    public long? CountFew(FindValues find, int rows) => FilterRows.Find(_filter, find, rows)?.CountOf(rows);
 
     /// <param name="seed">The seed for random_sample.</param>
     /// <param name="firstRow">The batch's offset in the segment.</param>

@@ -10,8 +10,8 @@ namespace MiniMilvus.Index.Filters;
 public delegate FoundRows? FindValues(IndexedValue of, ValueRange range);
 
 /// <summary>
-/// Uses scalar indexes to find the candidate rows of a filter. The candidates include every matching row, and the caller rechecks each of
-/// them against the filter. A condition that no index supports therefore costs time but never changes the result.
+/// Translates a filter into range lookups for the released <see cref="ColumnPredicate.FindFew"/>. The candidates include every matching
+/// row, and the caller rechecks them. The server uses <see cref="SegmentFilter"/> instead, which reads whole index blocks.
 /// </summary>
 internal static class FilterRows
 {
@@ -21,10 +21,17 @@ internal static class FilterRows
     /// </summary>
     private const int ConstantsMax = 64;
 
-    /// <summary>Returns the candidate rows, or null if the caller must scan all rows.</summary>
-    /// <param name="rows">The segment's row count.</param>
-    /// <param name="candidatesMax">With more candidates than this, a scan is cheaper.</param>
-    public static FoundRows? Find(FilterExpression filter, FindValues find, int rows, long candidatesMax)
+    /// <summary>Lookups are limited because they cannot be canceled.</summary>
+    private const int LookupsMax = 1024;
+
+    /// <summary>Returns null if more than 1/16 of the rows are candidates, because a scan is then as cheap.</summary>
+    public static FoundRows? Find(FilterExpression filter, FindValues find, int rows)
+    {
+        int lookups = 0;
+        return Find(filter, (key, range) => ++lookups <= LookupsMax ? find(key, range) : null, rows, rows / 16);
+    }
+
+    private static FoundRows? Find(FilterExpression filter, FindValues find, int rows, long candidatesMax)
     {
         FoundRows? found = filter switch
         {

@@ -62,6 +62,7 @@ public sealed class ColumnPredicateTests
             }
 
             Assert.Equal(words, bitmap.ToBitSet().Words.ToArray());
+            Assert.Equal(words, Select(text, columns).Words.ToArray());
         }
     }
 
@@ -83,9 +84,7 @@ public sealed class ColumnPredicateTests
             new ScalarColumn<int>(new FieldId(101), DataType.Int32, new[] { 1, 2, 5, 0 }, [true, true, true, false]),
             new ScalarColumn<float>(new FieldId(102), DataType.Float, new[] { 0.1f, 0.1f, 0.1f, 0.1f }),
         ];
-        var bitmap = new PredicateBitmap(ColumnPredicate.Compile(FilterExpression.Parse(filter, Schema)!), 4);
-        bitmap.Append(columns, 4);
-        Assert.Equal(expected, bitmap.ToBitSet().Count());
+        Assert.Equal(expected, Select(filter, columns).Count());
     }
 
     [Theory]
@@ -109,9 +108,7 @@ public sealed class ColumnPredicateTests
             return;
         }
 
-        var bitmap = new PredicateBitmap(ColumnPredicate.Compile(FilterExpression.Parse(filter, Schema)!), 4);
-        bitmap.Append([new JsonColumn(new FieldId(106), documents)], 4);
-        Assert.Equal(expected, bitmap.ToBitSet().Count());
+        Assert.Equal(expected, Select(filter, [new JsonColumn(new FieldId(106), documents)]).Count());
     }
 
     [Theory]
@@ -163,7 +160,7 @@ public sealed class ColumnPredicateTests
             new JsonColumn(new FieldId(106),
                 ids.Select(i => (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes(i.ToString(CultureInfo.InvariantCulture))).ToArray()),
         ];
-        Assert.Equal(expected, Count(filter, columns, 4));
+        Assert.Equal(expected, Select(filter, columns).Count());
     }
 
     [Theory]
@@ -178,7 +175,7 @@ public sealed class ColumnPredicateTests
             new StringColumn(new FieldId(104), texts),
             new JsonColumn(new FieldId(106), texts.Select(t => (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes($"\"{t}\"")).ToArray()),
         ];
-        Assert.Equal(expected, Count(filter, columns, 3));
+        Assert.Equal(expected, Select(filter, columns).Count());
     }
 
     [Theory]
@@ -197,9 +194,7 @@ public sealed class ColumnPredicateTests
     public void What_a_document_lacks_is_unequal_to_everything_as_in_Milvus_2_6_4(string filter, string expected)
     {
         ReadOnlyMemory<byte>[] documents = ["{\"a\":1}"u8.ToArray(), "{\"a\":\"x\"}"u8.ToArray(), "{}"u8.ToArray(), "null"u8.ToArray()];
-        var bitmap = new PredicateBitmap(ColumnPredicate.Compile(FilterExpression.Parse(filter, Schema)!), 4);
-        bitmap.Append([new JsonColumn(new FieldId(106), documents, [true, true, true, false])], 4);
-        BitSet found = bitmap.ToBitSet();
+        BitSet found = Select(filter, [new JsonColumn(new FieldId(106), documents, [true, true, true, false])]);
         Assert.Equal(expected, string.Concat(Enumerable.Range(0, 4).Select(row => found.Get(row) ? $"{row + 1}" : ".")));
     }
 
@@ -210,7 +205,7 @@ public sealed class ColumnPredicateTests
     public void A_step_is_a_key_or_a_number_as_the_document_has_it(string filter, int expected)
     {
         ReadOnlyMemory<byte>[] documents = ["{\"sales\":{\"2024\":7},\"tags\":[\"a\"]}"u8.ToArray()];
-        Assert.Equal(expected, Count(filter, [new JsonColumn(new FieldId(106), documents)], 1));
+        Assert.Equal(expected, Select(filter, [new JsonColumn(new FieldId(106), documents)]).Count());
     }
 
     [Theory]
@@ -219,23 +214,17 @@ public sealed class ColumnPredicateTests
     [InlineData("f + 0.1 <= 0.2", 1)]
     [InlineData("f * 2 > 0.2", 0)]
     public void Arithmetic_on_a_Float_field_has_32_bits_as_in_Milvus(string filter, int expected) =>
-        Assert.Equal(expected, Count(filter, [new ScalarColumn<float>(new FieldId(102), DataType.Float, new[] { 0.1f })], 1));
+        Assert.Equal(expected, Select(filter, [new ScalarColumn<float>(new FieldId(102), DataType.Float, new[] { 0.1f })]).Count());
 
-    private static int Count(string filter, ImmutableArray<Column> columns, int rows)
-    {
-        var bitmap = new PredicateBitmap(ColumnPredicate.Compile(FilterExpression.Parse(filter, Schema)!), rows);
-        bitmap.Append(columns, rows);
-        return bitmap.ToBitSet().Count();
-    }
+    private static BitSet Select(string filter, ImmutableArray<Column> columns) =>
+        new FilterSource(columns, runRows: 77).Select(ColumnPredicate.Compile(FilterExpression.Parse(filter, Schema)!));
 
     [Fact]
     public void A_document_that_is_no_json_matches_nothing_and_stops_nothing()
     {
         ReadOnlyMemory<byte>[] documents = [new byte[] { 0xff, 0xfe }, "{\"a\":\"\\ud800\"}"u8.ToArray(), "{\"a\":"u8.ToArray(),
             Array.Empty<byte>(), "{\"a\":1}"u8.ToArray()];
-        var bitmap = new PredicateBitmap(ColumnPredicate.Compile(FilterExpression.Parse("doc['a'] < 2", Schema)!), 5);
-        bitmap.Append([new JsonColumn(new FieldId(106), documents)], 5);
-        Assert.Equal(16UL, bitmap.ToBitSet().Words[0]);
+        Assert.Equal(16UL, Select("doc['a'] < 2", [new JsonColumn(new FieldId(106), documents)]).Words[0]);
     }
 
     private static FieldSchema F(long id, string name, DataType type) => new() { Id = new FieldId(id), Name = name, Type = type };

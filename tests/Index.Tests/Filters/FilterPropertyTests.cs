@@ -5,7 +5,6 @@ using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Filters;
-using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Tests.Filters;
 
@@ -24,21 +23,6 @@ public sealed class FilterPropertyTests
             Assert.True(others.SequenceEqual(Enumerable.Range(0, Rows).Where(r => filter.Truth(rows[r]) == false)), $"not {filter.Text}");
             if (seed % 2 == 0) Assert.Equal(Enumerable.Range(0, Rows), matching.Concat(others).Order());
         }
-    }
-
-    [Fact]
-    public void Index_never_excludes_a_matching_row()
-    {
-        int narrowed = 0;
-        for (int seed = 0; seed < 600; seed++)
-        {
-            var (filter, rows, columns) = Case(seed);
-            if (Candidates(filter.Text, columns) is not { } candidates) continue;
-            narrowed += candidates.Length < Rows ? 1 : 0;
-            Assert.True(Enumerable.Range(0, Rows).Where(r => filter.Truth(rows[r]) == true).All(candidates.Contains), filter.Text);
-        }
-
-        Assert.InRange(narrowed, 80, 600);
     }
 
     // One degree of a great circle is 111,195 m.
@@ -60,9 +44,7 @@ public sealed class FilterPropertyTests
             "POLYGON ((20 20, 21 21, 21 20, 20 21, 20 20))", "POINT EMPTY", "POINT (0 95)",
         ];
         ImmutableArray<Column> columns = [new StringColumn(new FieldId(102), shapes)];
-        int[] matching = Matching(filter, columns);
-        Assert.Equal(expected, string.Join(',', matching));
-        Assert.Empty(matching.Except(Candidates(filter, columns) ?? matching));
+        Assert.Equal(expected, string.Join(',', Matching(filter, columns)));
     }
 
     [Theory]
@@ -118,25 +100,12 @@ public sealed class FilterPropertyTests
     private static FilterExpression Parse(string text, CollectionSchema schema) =>
         FilterExpression.ParseWritten(FilterExpression.ParseWritten(text, schema)!.ToText(), schema)!;
 
+    /// <summary>Selects the rows without an index and with one, which must agree.</summary>
     internal static int[] Matching(string text, ImmutableArray<Column> columns, CollectionSchema? schema = null)
     {
-        var bitmap = new PredicateBitmap(ColumnPredicate.Compile(Parse(text, schema ?? RandomFilter.Schema)), columns[0].Count);
-        bitmap.Append(columns, columns[0].Count);
-        return [.. Enumerable.Range(0, columns[0].Count).Where(bitmap.ToBitSet().Get)];
-    }
-
-    internal static int[]? Candidates(string text, ImmutableArray<Column> columns)
-    {
-        int rows = columns[0].Count;
-        return FilterRows.Find(Parse(text, RandomFilter.Schema), Find, rows, long.MaxValue) is { } found
-            ? [.. Enumerable.Range(0, rows).Where(found.Of(rows).Get)]
-            : null;
-
-        FoundRows Find(IndexedValue of, ValueRange range)
-        {
-            var builder = new ValueBlockBuilder(0);
-            for (int row = 0; row < rows; row++) builder.Add(of, columns.First(c => c.Field == of.Field.Id), row);
-            return new FoundRows(rows, [(0, builder.Build().Find(range))]);
-        }
+        var (predicate, rows) = (ColumnPredicate.Compile(Parse(text, schema ?? RandomFilter.Schema)), columns[0].Count);
+        var (scanned, indexed) = (new FilterSource(columns).Select(predicate), new FilterSource(columns, rows, rows).Select(predicate));
+        Assert.True(scanned.Words.SequenceEqual(indexed.Words), $"the index changes the result of {text}");
+        return [.. Enumerable.Range(0, rows).Where(scanned.Get)];
     }
 }

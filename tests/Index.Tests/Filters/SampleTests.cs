@@ -28,16 +28,8 @@ public sealed class SampleTests
             Assert.Throws<MiniMilvusException>(() => FilterExpression.Parse(wrong, s_schema));
         }
 
-        BitSet Sample(ulong seed, int batch)
-        {
-            var bitmap = new PredicateBitmap(filter, 10_000, seed);
-            while (bitmap.Rows < 10_000)
-            {
-                var rows = Math.Min(batch, 10_000 - bitmap.Rows);
-                bitmap.Append([new ScalarColumn<int>(new FieldId(101), DataType.Int32, Enumerable.Repeat(1, rows).ToArray())], rows);
-            }
-
-            return bitmap.ToBitSet();
-        }
+        BitSet Sample(ulong seed, int batch) => new FilterSource(
+            [new ScalarColumn<int>(new FieldId(101), DataType.Int32, Enumerable.Repeat(1, 10_000).ToArray())], runRows: batch)
+            .Select(filter, seed);
     }
 }

@@ -4,14 +4,12 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Texts;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Filters;
-using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Tests.Filters;
 
-/// <summary>Every plan must select the same rows as a scan, which other tests compare with an interpreter.</summary>
+/// <summary>Every plan must select the same rows as one without indexes, which other tests compare with an interpreter.</summary>
 public sealed class SegmentFilterTests
 {
     private static readonly CollectionSchema s_schema = ColumnPredicateTests.Schema;
@@ -64,7 +62,7 @@ public sealed class SegmentFilterTests
     [InlineData("not (array_length(tags) > 0) or tags is null or tags == [] or array_contains(tags, 't1')", 50)]
     public void Indexed_filter_reads_no_row(string filter, int expected)
     {
-        var (source, rows) = (new Source(Numbered(), blockRows: 2500, indexedRows: 5000), new BitSet(5000, true));
+        var (source, rows) = (new FilterSource(Numbered(), blockRows: 2500, indexedRows: 5000), new BitSet(5000, true));
         Assert.Null(new SegmentFilter(source, 0, default).Apply(Compile(filter, s_schema), rows, wanted: null));
         Assert.Equal((expected, 0), (rows.Count(), source.Reads));
     }
@@ -75,7 +73,7 @@ public sealed class SegmentFilterTests
     [InlineData("x > y and y == 3", false, 499)]
     public void Only_a_wide_filter_without_an_index_is_deferred(string filter, bool isDeferred, int expected)
     {
-        var (source, rows) = (new Source(Numbered(), blockRows: 2500, indexedRows: 5000), new BitSet(5000, true));
+        var (source, rows) = (new FilterSource(Numbered(), blockRows: 2500, indexedRows: 5000), new BitSet(5000, true));
         Func<int, bool>? recheck = new SegmentFilter(source, 0, default).Apply(Compile(filter, s_schema), rows, wanted: 10);
         Assert.Equal(isDeferred, recheck is not null);
         Assert.Equal(expected, Enumerable.Range(0, 5000).Count(row => rows[row] && recheck?.Invoke(row) != false));
@@ -96,7 +94,7 @@ public sealed class SegmentFilterTests
 
     private static void AssertSame(string filter, CollectionSchema schema, ImmutableArray<Column> columns, Random random)
     {
-        var source = new Source(columns, random.Next(20, 200), columns[0].Count - random.Next(30));
+        var source = new FilterSource(columns, random.Next(20, 200), columns[0].Count - random.Next(30));
         foreach (string text in (string[])[filter, $"not ({filter})"])
         {
             // The index may cover rows that the read does not see, and the reverse.
@@ -105,42 +103,6 @@ public sealed class SegmentFilterTests
             int[] expected = [.. FilterPropertyTests.Matching(text, columns, schema).Where(row => row < rows.Length && rows[row])];
             new SegmentFilter(source, 0, default).Apply(Compile(text, schema), rows, wanted: null);
             Assert.True(expected.SequenceEqual(Enumerable.Range(0, rows.Length).Where(rows.Get)), text);
-        }
-    }
-
-    /// <summary>Neither the runs of rows nor the index blocks are aligned to the words of a bitmap.</summary>
-    private sealed class Source(ImmutableArray<Column> columns, int blockRows, int indexedRows) : IFilterSource
-    {
-        private const int RunRows = 170;
-
-        private readonly Dictionary<IndexedValue, ValueBlock[]> _indexes = [];
-        private readonly ImmutableArray<Column>[] _runs = [.. Enumerable.Range(0, columns[0].Count).Chunk(RunRows)
-            .Select(rows => columns.Select(column => column.Take(rows).Pack()).ToImmutableArray())];
-
-        public int Reads { get; private set; }
-
-        public (ImmutableArray<Column> Columns, int FirstRow, int Rows) ColumnsOf(int row)
-        {
-            Reads++;
-            return (_runs[row / RunRows], row / RunRows * RunRows, _runs[row / RunRows][0].Count);
-        }
-
-        public ValueBlock[] BlocksOf(IndexedValue key) => _indexes.GetValueOrDefault(key)
-            ?? (_indexes[key] = [.. Enumerable.Range(0, indexedRows).Chunk(blockRows).Select(rows => Merged(key, rows))]);
-
-        public BitSet? FindWords(FieldId field, TextQuery query) => null;
-
-        private ValueBlock Merged(IndexedValue key, int[] rows)
-        {
-            var (merged, column) = (new ValueBlockBuilder(rows[0]), columns.FirstOrDefault(c => c.Field == key.Field.Id));
-            foreach (int[] part in rows.Chunk(70))
-            {
-                var builder = new ValueBlockBuilder(part[0]);
-                Array.ForEach(part, row => builder.Add(key, column, row));
-                merged.Add(builder.Build());
-            }
-
-            return merged.Build();
         }
     }
 }

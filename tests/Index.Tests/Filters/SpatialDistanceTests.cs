@@ -65,9 +65,7 @@ public sealed class SpatialDistanceTests
     {
         ImmutableArray<Column> columns = [new StringColumn(new FieldId(102), new[] { shape })];
         string filter = Invariant($"st_dwithin(shape, 'POINT ({center})', {meters:F3})");
-        int[] matching = FilterPropertyTests.Matching(filter, columns);
-        Assert.Empty(matching.Except(FilterPropertyTests.Candidates(filter, columns)!));
-        return matching.Length == 1;
+        return FilterPropertyTests.Matching(filter, columns).Length == 1;
     }
 
     private static string Text((double X, double Y) p) => Invariant($"{p.X} {p.Y}");

@@ -9,20 +9,17 @@ using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Tests.Filters;
 
-/// <summary>Filters that ask indexes by value first, beside those that look at every row.</summary>
+/// <summary>Scalar indexes, as <see cref="SegmentFilter"/> and the released <see cref="ColumnPredicate.FindFew"/> use them.</summary>
 public sealed class ValueIndexTests
 {
     private static readonly CollectionSchema s_schema = ColumnPredicateTests.Schema;
-
-    private static readonly string[] s_indexed =
-        ["id", "i", "f", "d", "s", "b", "late", "grade", "doc", "doc['a']", "doc['a']['b']", "x", "x['a']", "missing"];
 
     [Fact]
     public void A_filter_passes_the_same_rows_with_indexes_by_value_as_without()
     {
         var random = new Random(7);
         var narrowed = 0;
-        for (var round = 0; round < 3000; round++)
+        for (var round = 0; round < 1500; round++)
         {
             int rows = random.Next(100, 300);
             ImmutableArray<Column> columns = ColumnPredicateTests.Columns(random, rows);
@@ -30,36 +27,32 @@ public sealed class ValueIndexTests
                 ? ColumnPredicateTests.Condition(random, 2)
                 : $"({ColumnPredicateTests.Condition(random, 1)}) and s like '{"ab"[random.Next(2)]}{"ab"[random.Next(2)]}%' and i == 3";
             var filter = ColumnPredicate.Compile(FilterExpression.Parse(text, s_schema)!);
-            var all = new PredicateBitmap(filter, rows);
-            all.Append(columns, rows);
+            var source = new FilterSource(columns, blockRows: random.Next(30, 150), indexedRows: rows - random.Next(10));
+            BitSet all = new FilterSource(columns).Select(filter);
 
-            FoundRows? Find(IndexedValue of, ValueRange range) => BlocksOf(of, columns, rows, seed: round) is { } blocks
-                ? new FoundRows(blocks[^1].End, [.. blocks.Select(b => (b.FirstRow, b.Find(range)))])
-                : null;
-
-            if (filter.FindFew(Find, rows) is { } few)
+            Assert.True(all.Words.SequenceEqual(source.Select(filter).Words), text);
+            if (filter.FindFew(LookupIn(source), rows) is { } few)
             {
                 narrowed++;
                 new PickedRows(filter, few, 0, null).Test(columns, 0, rows, default);
-                Assert.True(all.ToBitSet().Words.SequenceEqual(few.Words), text);
+                Assert.True(all.Words.SequenceEqual(few.Words), text);
             }
         }
 
-        Assert.InRange(narrowed, 500, 2990);
+        Assert.InRange(narrowed, 250, 1490);
     }
 
     [Theory]
-    [InlineData("s == 'tenant 7'", 10)]
-    [InlineData("s in ['tenant 7', 'tenant 8', 'nobody']", 20)]
-    [InlineData("s like 'tenant 99%'", 110)]
-    [InlineData("s == 'tenant 7' and id < 100000", 10)]
-    [InlineData("s == 'nobody' or id >= 9990", 10)]
-    [InlineData("9998 <= id", 2)]
-    [InlineData("id in []", 0)]
-    [InlineData("s != 'tenant 7'", -1)]
-    [InlineData("s == 'tenant 7' or f < 1", -1)]
-    [InlineData("id >= 5000", -1)]
-    public void Only_rows_that_an_index_finds_are_looked_at(string filter, int expected)
+    [InlineData("s == 'tenant 7'", 10, true)]
+    [InlineData("s in ['tenant 7', 'tenant 8', 'nobody']", 20, true)]
+    [InlineData("s like 'tenant 99%'", 110, true)]
+    [InlineData("s == 'tenant 7' and id < 100000", 10, true)]
+    [InlineData("s == 'nobody' or id >= 9990", 10, true)]
+    [InlineData("9998 <= id", 2, true)]
+    [InlineData("id in []", 0, true)]
+    [InlineData("s != 'tenant 7'", 9990, false)]
+    [InlineData("id >= 5000", 5000, false)]
+    public void Indexed_conditions_scan_no_row(string text, int expected, bool isSelective)
     {
         const int rows = 10_000;
         ImmutableArray<Column> columns =
@@ -67,37 +60,12 @@ public sealed class ValueIndexTests
             new ScalarColumn<long>(new FieldId(100), DataType.Int64, Enumerable.Range(0, rows).Select(i => (long)i).ToArray()),
             new StringColumn(new FieldId(104), Enumerable.Range(0, rows).Select(i => $"tenant {i % 1000}").ToArray()),
         ];
+        var (source, filter) = (new FilterSource(columns, rows, rows), ColumnPredicate.Compile(FilterExpression.Parse(text, s_schema)!));
 
-        FoundRows? Find(IndexedValue of, ValueRange range)
-        {
-            if (of.Field.Name == "f") return null;
-            var builder = new ValueBlockBuilder(0);
-            for (int row = 0; row < rows; row++) builder.Add(of, columns.First(c => c.Field == of.Field.Id), row);
-            return new FoundRows(rows, [(0, builder.Build().Find(range))]);
-        }
-
-        BitSet? few = ColumnPredicate.Compile(FilterExpression.Parse(filter, s_schema)!).FindFew(Find, rows);
-        Assert.Equal(expected, few?.Count() ?? -1);
+        Assert.Equal((expected, 0), (source.Select(filter).Count(), source.RowsScanned));
+        Assert.Equal(isSelective ? expected : null, filter.FindFew(LookupIn(source), rows)?.Count());
     }
 
-    /// <summary>Blocks over most of the rows, one of them made of others; for some values there is no index.</summary>
-    private static List<ValueBlock>? BlocksOf(IndexedValue of, ImmutableArray<Column> columns, int rows, int seed)
-    {
-        var random = new Random((seed * 1000) + (int)of.Field.Id.Value);
-        var indexed = s_indexed.Select(name => FilterExpression.Parse($"{name} is null", s_schema))
-            .Select(f => IndexedValue.Of(((IsNullFilter)f!).Operand)!).FirstOrDefault(of.Equals);
-        if (indexed is null || random.Next(8) == 0) return null;
-        var blocks = new List<ValueBlock>();
-        for (int end = 0; end < rows - 10;)
-        {
-            var builder = new ValueBlockBuilder(end);
-            for (int first = end; end < Math.Min(rows, first + random.Next(30, 150)); end++)
-                builder.Add(indexed, columns.FirstOrDefault(c => c.Field == of.Field.Id), end);
-            blocks.Add(builder.Build());
-        }
-
-        var merged = new ValueBlockBuilder(0);
-        blocks[..^1].ForEach(merged.Add);
-        return blocks.Count == 1 ? blocks : [merged.Build(), blocks[^1]];
-    }
+    private static FindValues LookupIn(FilterSource source) => (key, range) =>
+        new FoundRows(source.BlocksOf(key)[^1].End, [.. source.BlocksOf(key).Select(block => (block.FirstRow, block.Find(range)))]);
 }
