@@ -17,6 +17,7 @@ public sealed class ReleasedProgramTests
     [InlineData("members-81b20938.txt", 600)]
     [InlineData("members-5bf0dced.txt", 300)]
     [InlineData("members-23bdd3ef.txt", 20)]
+    [InlineData("members-e5a4b98e.txt", 20)]
     public void Public_members_keep_their_names_parameters_and_types(string release, int membersMin)
     {
         string[] projects = ["Client", "Contracts", "Coordinator", "Core", "DataNode", "Index", "Maintenance", "Proxy", "QueryNode",

@@ -13,6 +13,9 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
     private static string Current => ServerProcess.Executable;
 
     [ConditionalFact<ReleaseBuilds>]
+    public Task Cluster_of_e5a4b98e_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("e5a4b98e", old: 5);
+
+    [LongFact("git", "tar")]
     public Task Cluster_of_23bdd3ef_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("23bdd3ef", old: 4);
 
     [LongFact("git", "tar")]

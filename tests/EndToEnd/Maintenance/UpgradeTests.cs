@@ -48,7 +48,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
     }
 
     [ConditionalFact<ReleaseBuilds>]
-    public async Task Folder_of_23bdd3ef_is_upgraded_and_then_rejects_that_release()
+    public async Task Folder_of_e5a4b98e_is_upgraded_and_then_rejects_that_release()
     {
         await UpgradeAsync();
 
@@ -56,8 +56,11 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         await AssertUnchangedAsync(server);
     }
 
+    [LongFact("git", "tar")]
+    public Task Folder_of_23bdd3ef_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("23bdd3ef");
+
     [ConditionalFact<ReleaseAndMinio>]
-    public async Task Bucket_of_23bdd3ef_is_upgraded_and_then_needs_no_folder()
+    public async Task Bucket_of_e5a4b98e_is_upgraded_and_then_needs_no_folder()
     {
         await using var minio = await MinioServer.StartAsync();
         _settings =
@@ -72,10 +75,9 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         await AssertUnchangedAsync(server);
     }
 
-    private async Task UpgradeAsync()
+    private async Task UpgradeAsync(string release = ReleaseBuilds.Previous)
     {
-        string[] previous =
-            ["dotnet", await releases.ServerAsync(ReleaseBuilds.Previous), .. ServerProcess.Command(_folder.Data, _settings)[2..]];
+        string[] previous = ["dotnet", await releases.ServerAsync(release), .. ServerProcess.Command(_folder.Data, _settings)[2..]];
         string token;
         await using (var server = await ServerProcess.StartAsync(previous))
         {
