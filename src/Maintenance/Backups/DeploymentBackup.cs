@@ -18,6 +18,7 @@ internal static class DeploymentBackup
         var damaged = Usable(catalog).Where(c => IsDamaged(catalog, c)).ToList();
         var manifest = new DeploymentManifest
         {
+            FormatVersion = BackupManifest.CurrentVersion,
             TakenAt = time.GetUtcNow(),
             Databases = [.. catalog.Databases.Values.OrderBy(database => database.Id)],
             Collections = [.. run.Finished.Keys.OrderBy(id => id.Value)],

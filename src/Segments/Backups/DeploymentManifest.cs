@@ -10,7 +10,7 @@ internal sealed record DeploymentManifest
 {
     public const string Key = "catalog.json";
 
-    public int FormatVersion { get; init; } = BackupManifest.CurrentVersion;
+    public required int FormatVersion { get; init; }
     public required DateTimeOffset TakenAt { get; init; }
     public required ImmutableArray<DatabaseRecord> Databases { get; init; }
     public required ImmutableArray<CollectionId> Collections { get; init; }
