@@ -32,7 +32,8 @@ internal static partial class CommandLine
                 : BackupVerb.BackupAsync(
                     load(parsed).Options,
                     new BackupRequest(
-                        within ?? "default", name ?? throw MiniMilvusException.Invalid("expected a collection or --all, found neither"),
+                        within ?? "default",
+                        name ?? throw MiniMilvusException.Invalid("Required argument 'collection' missing; name one, or pass --all"),
                         parsed.GetValue(to)!, point),
                     Console.Out, TimeProvider.System, ct);
         }, Unreachable));
