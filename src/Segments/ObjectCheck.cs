@@ -175,7 +175,12 @@ public sealed class ObjectCheck
     internal static HashSet<string> Named(MetaRange? known)
     {
         var named = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var entry in known?.Entries ?? [])
+        var entries = known?.Entries ?? [];
+
+        // A drop deletes a collection's files before its records. A fork references the files that it shares in its own records.
+        var dropping = entries.Where(e => CatalogKeys.KindOf(e.Key) == CatalogKeyKind.Collection).Select(CatalogCodec.Collection)
+            .Where(c => c.State == DdlState.Dropping).Select(c => c.Id).ToHashSet();
+        foreach (var entry in entries.Where(e => CatalogKeys.CollectionOf(e.Key) is { } owner && !dropping.Contains(owner)))
         {
             switch (CatalogKeys.KindOf(entry.Key))
             {

@@ -70,6 +70,26 @@ public sealed class ObjectCheckTests : IDisposable
         Assert.All(await CheckAsync(), f => Assert.Null(f.Problem));
     }
 
+    [Theory]
+    [InlineData(DdlState.Created, false, 3)]
+    [InlineData(DdlState.Dropping, false, 0)]
+    [InlineData(DdlState.Dropping, true, 2)]
+    public async Task Files_that_a_drop_has_deleted_are_missing_only_if_a_fork_needs_them(DdlState state, bool hasFork, int missing)
+    {
+        var keys = await WriteAsync();
+        var source = CatalogCodec.Segment(_meta[0]);
+        var fork = source with { Id = new(8), Collection = new(200), Inherited = new(Channel, source.Id.Value, default) };
+        _meta = _meta.Add(Entry(CatalogKeys.Collection(Collection), CatalogCodec.Encode(Sample.Backup().Collection with { State = state })));
+        _meta = hasFork ? _meta.Add(Entry(CatalogKeys.Segment(fork.Collection, fork.Id), CatalogCodec.Encode(fork))) : _meta;
+        foreach (var key in keys)
+        {
+            await _store.DeleteAsync(key, Never);
+            Assert.Equal(missing > 0, (await CheckAsync()).Exists(f => f.Problem is not null));
+        }
+
+        Assert.Equal(missing, (await CheckAsync()).Count);
+    }
+
     [Fact]
     public async Task A_store_opened_for_reading_refuses_to_put_and_to_delete()
     {
