@@ -5,7 +5,6 @@ using MiniMilvus.Segments;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
-using MiniMilvus.Storage.Progress;
 using MiniMilvus.Storage.S3;
 using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.Quorum;
@@ -98,7 +97,7 @@ public sealed class Deployment : IDisposable
     {
         try
         {
-            return await Age.FindProblemAsync(ct) is { } problem ? OutdatedMetadata.Error(problem).Message : null;
+            return (await Age.FindProblemAsync(ct))?.ToError().Message;
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
         {

@@ -35,7 +35,7 @@ public static class DeploymentMark
         var there = await FindAsync(objects, ct);
         if (there is not null && FindMismatch(there, await meta.RangeAsync(MetaKey, ct), place) is { } mismatch)
         {
-            throw there.IsInactive ? MiniMilvusException.Invalid(mismatch) : OutdatedMetadata.Error(mismatch);
+            throw mismatch.ToError();
         }
 
         if (await FindAsync(meta, ct) is null)
@@ -87,18 +87,18 @@ public static class DeploymentMark
     }
 
     /// <summary>Returns null if this is the current copy of the metadata of the deployment that marked the storage.</summary>
-    internal static string? FindMismatch(Mark stored, MetaRange metadata, string place)
+    internal static MetadataProblem? FindMismatch(Mark stored, MetaRange metadata, string place)
     {
         var known = Find(metadata);
         var id = known?.Id;
         if ((id is null || id == stored.Id) && MetadataMove.FindProblem(stored.Move, known?.Move) is { } moved)
         {
-            return moved;
+            return new(moved, IsMove: true);
         }
 
-        return id == stored.Id ? null : $"storage: {place} belongs to deployment {stored.Id}" + (id is null
+        return id == stored.Id ? null : new($"storage: {place} belongs to deployment {stored.Id}" + (id is null
             ? ", which is unknown to this metadata store: the metadata is missing, or this is the wrong folder, bucket or root path"
-            : $"; expected the storage of deployment {id}, according to the metadata");
+            : $"; expected the storage of deployment {id}, according to the metadata"));
     }
 
     internal static Mark? Find(MetaRange metadata) =>

@@ -98,6 +98,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
             if (inFolder is not null)
             {
                 Assert.Matches("unfinished|was moved", inFolder);
+                Assert.DoesNotContain("repair", inFolder, StringComparison.Ordinal);
                 await MoveAsync(Local);
                 break;
             }
@@ -124,7 +125,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
         _bucket.Intercept = request => request.ApplyAsync();
 
         Assert.Contains("was moved", await FindRejectionAsync(Local), StringComparison.Ordinal);
-        Assert.Contains("is unfinished", await FindRejectionAsync(Remote), StringComparison.Ordinal);
+        Assert.EndsWith("is unfinished: repeat `minimilvus move --to bucket`", await FindRejectionAsync(Remote), StringComparison.Ordinal);
         await MoveAsync(Local with { StorageType = isStored ? StorageType.Local : StorageType.Remote });
         await ServeAsync(Remote, async server => Assert.Equal(_rows, await CountAsync(server, "books")));
     }

@@ -25,7 +25,7 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Pla
     /// <summary>Returns null if the metadata belongs in the folder.</summary>
     /// <param name="findProblem">Compares the journal with the data (D2).</param>
     public async Task<BucketMetaStore?> OpenAsync(
-        BucketJournal journal, Func<Task<string?>> findProblem, Func<Task<StoreCapabilities>> probe, CancellationToken ct)
+        BucketJournal journal, Func<Task<MetadataProblem?>> findProblem, Func<Task<StoreCapabilities>> probe, CancellationToken ct)
     {
         var isRequired = await ExistsAsync(journal, ct) || options.ChosenMetaType == MetaType.Bucket;
 
@@ -39,8 +39,9 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Pla
         if (await findProblem() is { } problem)
         {
             throw journal.Number == 0 || await DeploymentMark.FindAsync(journal, ct) is { IsInactive: true }
-                ? OutdatedMetadata.Error(problem)
-                : MiniMilvusException.Corrupted($"{journal.Objects.NameOf(journal.Number + 1)} is missing, or {problem}. {Advice}");
+                ? problem.ToError()
+                : MiniMilvusException.Corrupted(
+                    $"{journal.Objects.NameOf(journal.Number + 1)} is missing, or {problem.Description}. {Advice}");
         }
 
         if (await probe() is { NeedsLock: true, Store: var store })

@@ -96,7 +96,7 @@ internal sealed class MetadataStores(
         var objects = await _opened[kind].ConnectAsync(mayCreate: false, ct);
         if (await _opened[kind].FindMetadataProblemAsync(meta, objects, ct) is { } problem)
         {
-            throw MetadataMover.WrongSource(problem);
+            throw MetadataMover.WrongSource(problem.Description);
         }
 
         if (kind == MetadataStoreKind.Folder && options.StorageType == StorageType.Remote)

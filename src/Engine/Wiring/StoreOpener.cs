@@ -164,7 +164,7 @@ internal sealed class StoreOpener(
         if (options.Has(Roles.Coordinator) && !_hasStoodBy && meta is not BucketMetaStore
             && await FindMetadataProblemAsync(meta, store, ct) is { } problem)
         {
-            throw OutdatedMetadata.Error(problem);
+            throw problem.ToError();
         }
 
         _probed ??= _bucket is not null && options.Has(Roles.StreamingNode) ? await ProbeAsync(ct) : null;
@@ -197,7 +197,7 @@ internal sealed class StoreOpener(
         return marked;
     }
 
-    public Task<string?> FindMetadataProblemAsync(IMetaStore meta, IObjectStore objects, CancellationToken ct)
+    public Task<MetadataProblem?> FindMetadataProblemAsync(IMetaStore meta, IObjectStore objects, CancellationToken ct)
     {
         var folder = options.StorageType == StorageType.Local ? new ReadOnlyDisk(_disk!) : null;
         var logs = folder is null ? new LogInspector(objects, ReadAsync, options.Woodpecker, _time) : new LogInspector(folder, ReadAsync);

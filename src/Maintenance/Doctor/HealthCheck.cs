@@ -7,7 +7,6 @@ using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Meta;
-using MiniMilvus.Storage.Progress;
 using MiniMilvus.Storage.S3;
 using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
@@ -133,7 +132,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
         var readTime = time.GetElapsedTime(began);
         if (await deployment.Age.FindProblemAsync(ct) is { } problem)
         {
-            _findings.Add(HealthFinding.Problem("metadata", problem, "the current metadata of this data", OutdatedMetadata.Advice));
+            _findings.Add(HealthFinding.Problem("metadata", problem.Description, "the current metadata of this data", problem.Advice));
             return; // The other checks would give advice that is based on the wrong metadata.
         }
 

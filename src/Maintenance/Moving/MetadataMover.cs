@@ -152,7 +152,7 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
             && own.Id == stored.Move?.Id;
         if (!isPending && DeploymentMark.FindMismatch(stored, await target.RangeAsync(DeploymentMark.MetaKey, ct), place) is { } problem)
         {
-            throw WrongSource(problem);
+            throw WrongSource(problem.Description);
         }
 
         await RequireProgressAsync(objects, target, ct);

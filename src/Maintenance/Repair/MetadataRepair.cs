@@ -44,7 +44,7 @@ internal sealed class MetadataRepair(RepairSource source)
         }
         else if (stored is not null && DeploymentMark.FindMismatch(stored, source.Metadata, "this storage") is { } mismatch)
         {
-            return [new(Consent.Impossible, $"FOREIGN {mismatch}")];
+            return [new(Consent.Impossible, $"FOREIGN {mismatch.Description}")];
         }
 
         var renamed = _steps.ToList();

@@ -19,7 +19,7 @@ internal sealed class MetadataAge(
     string place, IObjectStore objects, IDisk? folder, LogInspector logs, Func<CancellationToken, ValueTask<MetaRange?>> readMetadata)
 {
     /// <summary>Returns null if the metadata is current or cannot be read.</summary>
-    public async Task<string?> FindProblemAsync(CancellationToken ct)
+    public async Task<MetadataProblem?> FindProblemAsync(CancellationToken ct)
     {
         var deployment = await DeploymentMark.FindAsync(objects, ct);
         var marks = await ProgressMark.ListAsync(objects, await readMetadata(ct) is { } earlier ? ProgressMark.In(earlier) : [], ct);
@@ -36,7 +36,7 @@ internal sealed class MetadataAge(
         var evidence = ProgressMark.FindUnreached(marks, ProgressMark.In(metadata))
             ?? await FindUnrecordedLogAsync(metadata, findsUnknown: marks.Count == 0 || folder is not null, ct)
             ?? (marks.Count == 0 ? await FindUnknownCollectionAsync(metadata, ct) : null);
-        return evidence is null ? null : OutdatedMetadata.Describe(evidence);
+        return evidence is null ? null : new(OutdatedMetadata.Describe(evidence));
     }
 
     /// <summary>A log does not wait for its marks. A finding must be repeatable, because a running server outdates any snapshot.</summary>
