@@ -79,7 +79,8 @@ public sealed class ObjectCheckTests : IDisposable
         var keys = await WriteAsync();
         var source = CatalogCodec.Segment(_meta[0]);
         var fork = source with { Id = new(8), Collection = new(200), Inherited = new(Channel, source.Id.Value, default) };
-        _meta = _meta.Add(Entry(CatalogKeys.Collection(Collection), CatalogCodec.Encode(Sample.Backup().Collection with { State = state })));
+        var collection = Sample.Backup().Collection with { State = state };
+        _meta = _meta.Add(Entry(CatalogKeys.Collection(Collection), CatalogCodec.Encode(collection)));
         _meta = hasFork ? _meta.Add(Entry(CatalogKeys.Segment(fork.Collection, fork.Id), CatalogCodec.Encode(fork))) : _meta;
         foreach (var key in keys)
         {
