@@ -118,6 +118,17 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Collection_that_is_named_like_an_unfinished_restore_is_backed_up()
+    {
+        await _source.PostAsync("collections/rename", "books", "'newCollectionName': 'art_restoring_20270103'");
+        await BackUpAsync();
+        await RestoreAsync(new(Backup, _target.Server.GrpcAddress, null, null, IsCheck: false));
+
+        Assert.Equal("""["art_restoring_20270103"]""", await _target.TextAsync("collections/list", "{}"));
+        Assert.Equal("2,3", await KeysAsync("default"));
+    }
+
+    [Fact]
     public async Task Damaged_backup_of_one_collection_restores_nothing()
     {
         await BackUpAsync();

@@ -42,9 +42,7 @@ internal static class DeploymentBackup
             : DeploymentManifest.Decode((await store.GetAsync(DeploymentManifest.Key, ct)).Span);
 
     private static IEnumerable<CollectionRecord> Usable(CatalogSnapshot catalog) =>
-        catalog.Collections.Values.Where(c => c.State == DdlState.Created && !IsBeingRestored(c)).OrderBy(c => c.Id.Value);
-
-    private static bool IsBeingRestored(CollectionRecord collection) => RestoreJob.Unfinished([collection.Name]).Any();
+        catalog.Collections.Values.Where(c => c.State == DdlState.Created).OrderBy(c => c.Id.Value);
 
     private static bool IsDamaged(CatalogSnapshot catalog, CollectionRecord collection) => collection.Channels.Any(catalog.HasDamage);
 
@@ -53,7 +51,6 @@ internal static class DeploymentBackup
         ("snapshots", catalog.Snapshots.Count),
         ("named subscriptions", catalog.Subscriptions.Values.Count(subscription => subscription.IsNamed)),
         ("rows of unfinished imports", catalog.Imports.Values.Count(import => !import.HasEnded)),
-        ("collections of unfinished restores", catalog.Collections.Values.Count(IsBeingRestored)),
         ("resource groups", catalog.ResourceGroups.All.Count(group => group.Name != ResourceGroup.Default)),
         ("replica counts that a load request set", Usable(catalog).Count(c => c.Replicas > 1)),
         ("the age of rows, in collections with a time to live", Usable(catalog).Count(c => TimeToLive.Of(c) is not null)),
