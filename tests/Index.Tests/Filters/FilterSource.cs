@@ -16,6 +16,8 @@ internal sealed class FilterSource(ImmutableArray<Column> columns, int blockRows
     private readonly ImmutableArray<Column>[] _runs = [.. Enumerable.Range(0, columns[0].Count).Chunk(runRows)
         .Select(rows => columns.Select(column => column.Take(rows).Pack()).ToImmutableArray())];
 
+    public FieldId? Unindexed { get; init; }
+
     public int Reads { get; private set; }
 
     /// <summary>The rows that the last <see cref="Select"/> tested without an index, once per condition.</summary>
@@ -35,8 +37,13 @@ internal sealed class FilterSource(ImmutableArray<Column> columns, int blockRows
         return (_runs[row / runRows], row / runRows * runRows, _runs[row / runRows][0].Count);
     }
 
-    public ValueBlock[] BlocksOf(IndexedValue key) => _indexes.GetValueOrDefault(key)
+    public ValueBlock[] BlocksOf(IndexedValue key) => key.Field.Id == Unindexed ? [] : _indexes.GetValueOrDefault(key)
         ?? (_indexes[key] = [.. Enumerable.Range(0, indexedRows).Chunk(blockRows).Select(rows => Merged(key, rows))]);
+
+    /// <summary>The lookup for the released <see cref="ColumnPredicate.FindFew"/>.</summary>
+    public FoundRows? Find(IndexedValue key, ValueRange range) => BlocksOf(key) is [.., var last] blocks
+        ? new FoundRows(last.End, [.. blocks.Select(block => (block.FirstRow, block.Find(range)))])
+        : null;
 
     public BitSet? FindWords(FieldId field, TextQuery query) => null;
 

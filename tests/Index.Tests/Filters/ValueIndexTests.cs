@@ -5,7 +5,6 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Filters;
-using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Tests.Filters;
 
@@ -19,7 +18,7 @@ public sealed class ValueIndexTests
     {
         var random = new Random(7);
         var narrowed = 0;
-        for (var round = 0; round < 1500; round++)
+        for (var round = 0; round < 3000; round++)
         {
             int rows = random.Next(100, 300);
             ImmutableArray<Column> columns = ColumnPredicateTests.Columns(random, rows);
@@ -27,11 +26,14 @@ public sealed class ValueIndexTests
                 ? ColumnPredicateTests.Condition(random, 2)
                 : $"({ColumnPredicateTests.Condition(random, 1)}) and s like '{"ab"[random.Next(2)]}{"ab"[random.Next(2)]}%' and i == 3";
             var filter = ColumnPredicate.Compile(FilterExpression.Parse(text, s_schema)!);
-            var source = new FilterSource(columns, blockRows: random.Next(30, 150), indexedRows: rows - random.Next(10));
+            var source = new FilterSource(columns, blockRows: random.Next(30, 150), indexedRows: rows - random.Next(10))
+            {
+                Unindexed = columns[random.Next(columns.Length)].Field,
+            };
             BitSet all = new FilterSource(columns).Select(filter);
 
             Assert.True(all.Words.SequenceEqual(source.Select(filter).Words), text);
-            if (filter.FindFew(LookupIn(source), rows) is { } few)
+            if (filter.FindFew(source.Find, rows) is { } few)
             {
                 narrowed++;
                 new PickedRows(filter, few, 0, null).Test(columns, 0, rows, default);
@@ -39,7 +41,7 @@ public sealed class ValueIndexTests
             }
         }
 
-        Assert.InRange(narrowed, 250, 1490);
+        Assert.InRange(narrowed, 500, 2990);
     }
 
     [Theory]
@@ -63,9 +65,6 @@ public sealed class ValueIndexTests
         var (source, filter) = (new FilterSource(columns, rows, rows), ColumnPredicate.Compile(FilterExpression.Parse(text, s_schema)!));
 
         Assert.Equal((expected, 0), (source.Select(filter).Count(), source.RowsScanned));
-        Assert.Equal(isSelective ? expected : null, filter.FindFew(LookupIn(source), rows)?.Count());
+        Assert.Equal(isSelective ? expected : null, filter.FindFew(source.Find, rows)?.Count());
     }
-
-    private static FindValues LookupIn(FilterSource source) => (key, range) =>
-        new FoundRows(source.BlocksOf(key)[^1].End, [.. source.BlocksOf(key).Select(block => (block.FirstRow, block.Find(range)))]);
 }
