@@ -2,14 +2,14 @@ using System.Collections.Concurrent;
 
 namespace MiniMilvus.EndToEnd;
 
-/// <summary>Servers of earlier releases, each built once from the repository's history.</summary>
+/// <summary>Programs of earlier releases, each built once from the repository's history.</summary>
 public sealed class ReleaseBuilds : ITestCondition, IDisposable
 {
     /// <summary>Release 0.6.0.</summary>
     public const string Previous = "e5a4b98e";
 
     private readonly DataFolder _folder = new(isUnderTest: false);
-    private readonly ConcurrentDictionary<string, Task<string>> _builds = new();
+    private readonly ConcurrentDictionary<(string Release, string Project), Task<string>> _builds = new();
 
     /// <summary>A shallow clone or a source archive lacks the commit.</summary>
     public static string? SkipReason => Tools.SkipReason("git", "tar")
@@ -19,20 +19,25 @@ public sealed class ReleaseBuilds : ITestCondition, IDisposable
 
     /// <summary>MINIMILVUS_RELEASE_e5a4b98e, for example, may name the folder of an existing build.</summary>
     public async Task<string> ServerAsync(string release) => Path.Combine(
-        Environment.GetEnvironmentVariable($"MINIMILVUS_RELEASE_{release}") ?? await _builds.GetOrAdd(release, BuildAsync),
+        Environment.GetEnvironmentVariable($"MINIMILVUS_RELEASE_{release}") ?? await _builds.GetOrAdd((release, "src/Host"), BuildAsync),
         "minimilvus.dll");
+
+    public async Task<string> RagSampleAsync(string release) =>
+        Path.Combine(await _builds.GetOrAdd((release, "samples/Rag"), BuildAsync), "MiniMilvus.Rag.dll");
 
     public void Dispose() => _folder.Dispose();
 
-    private async Task<string> BuildAsync(string release)
+    /// <summary>The projects of a release share a folder. Extracting it again preserves the file times, so nothing is rebuilt.</summary>
+    private async Task<string> BuildAsync((string, string) build)
     {
+        var (release, project) = build;
         var folder = Directory.CreateDirectory(Path.Combine(_folder.Path, release)).FullName;
         string[][] steps =
         [
             ["git", "-C", Tools.Root, "archive", "--output", Path.Combine(folder, "release.tar"), release],
             ["tar", "-xf", "release.tar"],
             [
-                "dotnet", "build", "src/Host", "-c", "Release", "-m:1", "-p:RunAnalyzers=false;BuildReadyToRun=false",
+                "dotnet", "build", project, "-c", "Release", "-m:1", "-p:RunAnalyzers=false;BuildReadyToRun=false",
                 // A release needs no diagnostics, symbols or documentation, which take a third of the compiler's time.
                 "-p:Nullable=annotations;WarningLevel=0;TreatWarningsAsErrors=false;NuGetAudit=false;DiscoverEditorConfigFiles=false",
                 "-p:EnableNETAnalyzers=false;EnforceCodeStyleInBuild=false;EnableTrimAnalyzer=false;IsAotCompatible=false",
@@ -45,6 +50,6 @@ public sealed class ReleaseBuilds : ITestCondition, IDisposable
             Assert.True(code == 0, $"Cannot build {release}, which needs the repository's history: {printed}");
         }
 
-        return Path.Combine(folder, "src/Host/bin/Release/net10.0");
+        return Path.Combine(folder, project, "bin/Release/net10.0");
     }
 }
