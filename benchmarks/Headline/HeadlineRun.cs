@@ -28,11 +28,13 @@ internal sealed class HeadlineRun(string suite)
             await MeasureAsync(report, ThisMachine.Commit[..7]);
         }
 
-        var lines = Stored();
+        // The README quotes several suites.
+        var header = Stored(Results)[0];
+        var figures = Directory.GetFiles(Path.GetDirectoryName(Results)!, "*.jsonl").SelectMany(file => Stored(file).Skip(1));
         HeadlineTables.Write(
             suite,
-            $"Commit {lines[0]["commit"]}, on {lines[0]["machine"]} ([results](../{Results})).",
-            lines.Skip(1).ToLookup(line => $"{line["benchmark"]}", line => line.Deserialize(MeasurementJson.Default.Measurement)!));
+            $"Commit {header["commit"]}, on {header["machine"]} ([results](../{Results})).",
+            figures.ToLookup(line => $"{line["benchmark"]}", line => line.Deserialize(MeasurementJson.Default.Measurement)!));
     }
 
     private async Task MeasureAsync(Report report, string commit)
@@ -49,7 +51,7 @@ internal sealed class HeadlineRun(string suite)
         {
             ["JIT"] = ServerProgram.Own, ["NATIVE"] = await PublishAsync("Native"), ["COMPOSITE"] = await PublishAsync("Composite"),
         };
-        foreach (var command in _commands.Except(Stored().Select(line => $"{line["benchmark"]}")))
+        foreach (var command in _commands.Except(Stored(Results).Select(line => $"{line["benchmark"]}")))
         {
             report.Note($"== {command}");
             var (code, output) = await DotnetAsync(
@@ -71,7 +73,7 @@ internal sealed class HeadlineRun(string suite)
         }
     }
 
-    private List<JsonNode> Stored() => [.. File.ReadLines(Results).Select(line => JsonNode.Parse(line)!)];
+    private static List<JsonNode> Stored(string file) => [.. File.ReadLines(file).Select(line => JsonNode.Parse(line)!)];
 
     private static async Task<(int Code, string Output)> DotnetAsync(string[] arguments)
     {

@@ -99,7 +99,7 @@ internal static partial class HeadlineTables
         foreach (var page in (string[])["docs/benchmarks.md", "README.md"])
         {
             File.WriteAllText(page, Generated().Replace(File.ReadAllText(page),
-                m => SuiteOf(m.Groups[2].Value) == suite ? m.Groups[1].Value + Text(m.Groups[2].Value) : m.Value));
+                m => page == "README.md" || SuiteOf(m.Groups[2].Value) == suite ? m.Groups[1].Value + Text(m.Groups[2].Value) : m.Value));
         }
 
         string Text(string table) => table.Split('_')[^1] switch

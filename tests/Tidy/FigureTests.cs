@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace MiniMilvus.Tidy;
 
-/// <summary>The benchmark page cites its runs, and the README repeats only figures of that page.</summary>
+/// <summary>The benchmark page cites its runs, and the README repeats only figures of the manual.</summary>
 public sealed class FigureTests
 {
     private static readonly string s_page = Repository.Read("docs/benchmarks.md"), s_readme = Repository.Read("README.md");
@@ -24,11 +24,22 @@ public sealed class FigureTests
     {
         var rows = s_readme.Split("<!--headline:readme-->\n")[1].Split("\n\n")[0].Split('\n')[2..];
         Assert.InRange(rows.Length, 1, 6);
-        Assert.All(rows, row =>
+        Assert.All(rows[..2], AssertFiguresAreInLinkedSection);
+        Assert.All(rows[2..], row =>
         {
             var pairs = Regex.Matches(row, @"\((\S+) against (\S+) ").Select(pair => (A: pair.Groups[1], B: pair.Groups[2])).ToList();
             Assert.NotEmpty(pairs);
             Assert.All(pairs, p => Assert.Matches($@"\| ({p.A} [^|]+\|[^|]+: {p.B}|{p.B} [^|]+\|[^|]+: {p.A}) \|", s_page));
         });
+    }
+
+    private static void AssertFiguresAreInLinkedSection(string row)
+    {
+        var link = Regex.Match(row, @"\]\((\S+)#(\S+)\)").Groups;
+        var section = Repository.Read(link[1].Value).Split("\n## ")
+            .Single(text => text.StartsWith(link[2].Value.Replace('-', ' '), StringComparison.OrdinalIgnoreCase));
+        var figures = Regex.Matches(row.Split('|')[3], @" \d+([.,]\d+)*");
+        Assert.NotEmpty(figures);
+        Assert.All(figures, figure => Assert.Contains($"|{figure} ", section));
     }
 }
