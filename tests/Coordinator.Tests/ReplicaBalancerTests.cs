@@ -84,17 +84,19 @@ public sealed class ReplicaBalancerTests
         await balanced.UntilAsync(shard, new ShardReplica(second, ReplicaState.Ready));
     }
 
-    [Fact]
-    public async Task Full_node_keeps_a_shard_that_nobody_else_could_take_and_gives_it_to_one_that_joins()
+    [Theory]
+    [InlineData(ReplicaState.Full)]
+    [InlineData(ReplicaState.Crowded)]
+    public async Task Full_node_keeps_a_shard_that_nobody_else_could_take_and_gives_it_to_one_that_joins(ReplicaState reported)
     {
         using var balanced = await Balanced.StartAsync();
         var first = await balanced.JoinAsync("host:1");
         var shard = await balanced.LoadAsync("a");
         await balanced.UntilAsync(shard, new ShardReplica(first, ReplicaState.Loading));
-        await balanced.ReportAsync(shard, first, ReplicaState.Full);
+        await balanced.ReportAsync(shard, first, reported);
         Assert.Equal([new ShardReplica(first, ReplicaState.Loading)], await balanced.ReplicasAsync(shard));
         var second = await balanced.JoinAsync("host:2");
-        await balanced.ReportAsync(shard, first, ReplicaState.Full);
+        await balanced.ReportAsync(shard, first, reported);
         await balanced.UntilAsync(shard, new ShardReplica(first, ReplicaState.Full), new ShardReplica(second, ReplicaState.Loading));
     }
 

@@ -25,10 +25,9 @@ public sealed class CrowdedNodeTests : IDisposable
     }
 
     [Theory]
-    [InlineData(ReplicaState.Ready, 1, ReplicaState.Crowded)]
-    [InlineData(ReplicaState.Loading, 0, ReplicaState.Full)] // nobody reads it here
-    public async Task Shard_with_the_most_fresh_rows_goes_when_another_waits_for_room_at_two_looks_in_a_row(
-        ReplicaState small, int gone, ReplicaState said)
+    [InlineData(ReplicaState.Ready, 1)]
+    [InlineData(ReplicaState.Loading, 0)] // Not reported as Full: it may have become ready since this view (Q9).
+    public async Task Shard_with_the_most_fresh_rows_goes_when_another_waits_for_room_at_two_looks_in_a_row(ReplicaState small, int gone)
     {
         await using var world = await World.StartAsync(shards: 3, run: false);
         world.Insert(1, [1], shard: 0, segment: 1);
@@ -46,7 +45,7 @@ public sealed class CrowdedNodeTests : IDisposable
         await LookAsync();
         Assert.Empty(world.Coordinator.Commits);
         await LookAsync();
-        Assert.Equal([new ReportReplica(world.Channels[gone], Term.None, Self, said)], world.Coordinator.Commits);
+        Assert.Equal([new ReportReplica(world.Channels[gone], Term.None, Self, ReplicaState.Crowded)], world.Coordinator.Commits);
         await LookAsync(); // What goes gives its bytes back first.
         Assert.Single(world.Coordinator.Commits);
         Assert.False(waits.IsCompleted);

@@ -14,12 +14,14 @@ internal sealed class ReplicaReports(IMetaStore meta)
         while (await meta.GetAsync(key, ct) is { } entry && CatalogCodec.Replicas(entry) is var assigned
             && assigned.Replicas.FirstOrDefault(r => r.NodeId == report.NodeId) is { } replica
             && ((replica.State, report.State) is (ReplicaState.Loading, ReplicaState.Ready)
-                || ((replica.State, report.State) is (ReplicaState.Loading or ReplicaState.Ready, ReplicaState.Full)
-                    or (ReplicaState.Ready, ReplicaState.Crowded) && await HasOthersAsync(assigned, report.NodeId, ct))))
+                || (replica.State is ReplicaState.Loading or ReplicaState.Ready && report.State is ReplicaState.Full or ReplicaState.Crowded
+                    && await HasOthersAsync(assigned, report.NodeId, ct))))
         {
+            // Q9: only a replica that serves no reads is released at once. The node cannot decide that, because its catalog view may lag.
+            var state = (replica.State, report.State) is (ReplicaState.Loading, ReplicaState.Crowded) ? ReplicaState.Full : report.State;
             var result = await meta.TransactAsync(
                 [new MetaCompare.ModRevision(key, entry.ModRevision)],
-                [new MetaOperation.Put(key, CatalogCodec.Encode(assigned.With(report.NodeId, report.State)!))], ct);
+                [new MetaOperation.Put(key, CatalogCodec.Encode(assigned.With(report.NodeId, state)!))], ct);
             if (result.Succeeded)
             {
                 return;

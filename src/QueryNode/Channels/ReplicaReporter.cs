@@ -128,6 +128,5 @@ internal sealed class ReplicaReporter(
          let bytes = shards.Find(shard.Channel)?.LoadedShard?.Snapshot.Growing.Sum(g => g.Bytes) ?? 0
          where bytes > 0
          orderby replica.State == ReplicaState.Loading descending, bytes descending
-         select new ReportReplica(shard.Channel, Term.None, node,
-             replica.State == ReplicaState.Loading ? ReplicaState.Full : ReplicaState.Crowded)).FirstOrDefault();
+         select new ReportReplica(shard.Channel, Term.None, node, ReplicaState.Crowded)).FirstOrDefault();
 }
