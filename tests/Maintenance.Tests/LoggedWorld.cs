@@ -330,9 +330,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
     {
         if (!_hurt.Remove((entry, at), out var offset))
         {
-            var log = await Inspector.InspectAsync(PChannel.Name, Never);
-            _hurt[(entry, at)] = offset = at + (await Inspector.BlocksAsync(log, log.Segments[(int)entry.Segment], payloads: true, Never)
-                .FirstAsync(b => b.Entries.Any(e => e.Position == entry), Never)).Offset;
+            _hurt[(entry, at)] = offset = at + (await BlockOfAsync(entry)).Offset;
         }
 
         using var file = File.OpenHandle(
@@ -342,6 +340,32 @@ internal sealed class LoggedWorld : IAsyncDisposable
         RandomAccess.Read(file, one, offset);
         one[0] ^= 1;
         RandomAccess.Write(file, one, offset);
+    }
+
+    /// <summary>Damages the block that holds an entry, in a folder or in a bucket.</summary>
+    public async Task DamageAsync(LogPosition entry)
+    {
+        if (_isLocal)
+        {
+            await HurtAsync(entry);
+            return;
+        }
+
+        await _bucket.PutAsync((await BlockOfAsync(entry)).Key!, new(new byte[99]), PutCondition.Always, Never);
+    }
+
+    /// <summary>Stops the writer, applies <c>repair log --cut</c>, starts the next writer, and returns the printed steps.</summary>
+    public async Task<List<string>> CutAsync()
+    {
+        await _writer!.DisposeAsync();
+        var steps = await LogCut.PlanAsync(new((await MetadataAsync(Never))!, Objects, null, _ => Inspector), null, Never);
+        foreach (var step in steps)
+        {
+            await _meta.TransactAsync([], [.. step.Records], Never);
+        }
+
+        await RollAsync();
+        return steps.ConvertAll(step => step.Text);
     }
 
     public void Lose(SegmentRecord record) =>
@@ -381,6 +405,13 @@ internal sealed class LoggedWorld : IAsyncDisposable
         return rows;
     }
 
+    private async Task<BlockInspection> BlockOfAsync(LogPosition entry)
+    {
+        var log = await Inspector.InspectAsync(PChannel.Name, Never);
+        return await Inspector.BlocksAsync(log, log.Segments[(int)entry.Segment], payloads: true, Never)
+            .FirstAsync(b => b.Entries.Any(e => e.Position == entry), Never);
+    }
+
     private Func<CancellationToken, ValueTask<MetaRange?>> Look()
     {
         var looks = 0;
@@ -401,7 +432,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
         new JsonColumn(new FieldId(103), rows.Select(r => (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes($"{{\"k\":{r.Key}}}")).ToArray()),
     ]);
 
-    private async Task<LogPosition> WriteAsync(MessageBody body, Timestamp transaction)
+    public async Task<LogPosition> WriteAsync(MessageBody body, Timestamp transaction)
     {
         var bytes = new ArrayBufferWriter<byte>();
         MessageCodec.Encode(

@@ -62,7 +62,8 @@ internal static class LogCut
                 });
             }
 
-            LogPosition Next(LogPosition commit) => log.Segments.Any(s => s.End == commit) ? new(commit.Segment + 1, 1) : commit.Next;
+            LogPosition Next(LogPosition commit) =>
+                log.Segments.Any(s => s.End == commit) ? Next(new(commit.Segment + 1, 0)) : commit.Next;
         }
 
         return steps;

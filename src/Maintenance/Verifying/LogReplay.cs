@@ -72,10 +72,12 @@ internal sealed class LogReplay(LogInspector inspector, LogInspection log)
             }
 
             expected = segment.Number + 1;
-            // After a repair, the replicas may be unreadable beyond the recorded end.
-            var last = segment.Replicas is null ? null : segment.End?.Entry;
-            var blocks = last == 0 ? AsyncEnumerable.Empty<BlockInspection>() : inspector.BlocksAsync(log, segment, payloads: true, ct);
-            await foreach (var block in blocks)
+            if (segment.End?.Entry == 0)
+            {
+                continue; // Its writer stopped before the first append, or a repair discarded all of it.
+            }
+
+            await foreach (var block in inspector.BlocksAsync(log, segment, payloads: true, ct))
             {
                 if (block.Verdict == BlockVerdict.Damaged)
                 {
@@ -88,13 +90,13 @@ internal sealed class LogReplay(LogInspector inspector, LogInspection log)
                     yield return entry;
                 }
 
-                if (block.First.Entry + block.EntryCount >= last)
+                if (block.First.Entry + block.EntryCount >= segment.End?.Entry)
                 {
-                    break;
+                    break; // A repair leaves the damaged blocks in place beyond the recorded end.
                 }
             }
 
-            if (segment.End > _next && last != 0)
+            if (segment.End > _next)
             {
                 Lose($"log '{log.Name}', segment {segment.Number}: expected entries up to {segment.End}, found them up to {_next}");
             }
