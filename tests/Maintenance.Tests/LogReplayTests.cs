@@ -15,7 +15,7 @@ public sealed class LogReplayTests
     [InlineData(false)]
     public async Task Empty_log_segment_is_not_damage(bool isLocal)
     {
-        await using var world = await LoggedWorld.StartAsync(isLocal);
+        await using var world = await LoggedWorld.StartAsync(isLocal, compactsLog: false);
         var segment = await world.BeginSegmentAsync();
         await world.InsertAsync(segment, 1);
         await world.RollAsync();
@@ -37,7 +37,7 @@ public sealed class LogReplayTests
     [InlineData(false, false)]
     public async Task Second_cut_keeps_the_writes_after_the_first(bool isLocal, bool losesWholeSegment)
     {
-        await using var world = await LoggedWorld.StartAsync(isLocal);
+        await using var world = await LoggedWorld.StartAsync(isLocal, compactsLog: false);
         var segment = await world.BeginSegmentAsync();
         await world.InsertAsync(segment, 1);
         await (losesWholeSegment ? world.RollAsync() : Task.CompletedTask);
@@ -59,7 +59,7 @@ public sealed class LogReplayTests
     [InlineData(2)]
     public async Task Cut_keeps_the_commit_that_precedes_the_damage(int rollsBeforeCommit)
     {
-        await using var world = await LoggedWorld.StartAsync(isLocal: false);
+        await using var world = await LoggedWorld.StartAsync(isLocal: false, compactsLog: false);
         var segment = await world.BeginSegmentAsync();
         var transaction = new Timestamp(world.Tick + 1);
         await world.WriteAsync(new BeginTransactionBody(2), transaction);

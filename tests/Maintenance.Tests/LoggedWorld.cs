@@ -54,12 +54,13 @@ internal sealed class LoggedWorld : IAsyncDisposable
     private long _id = 2000;
     private long _term = 1;
 
-    private LoggedWorld(bool isLocal)
+    private LoggedWorld(bool isLocal, bool compactsLog)
     {
         _isLocal = isLocal;
         _log = isLocal ? new LocalWoodpecker(new RealDisk(_folder.Path), _meta, Options, TimeProvider.System, NoStations.Instance, "writer")
             : new ObjectWoodpecker(
-                _bucket, _meta, Options with { SyncIntervalMax = TimeSpan.Zero }, TimeProvider.System, NoStations.Instance, "writer");
+                _bucket, _meta, Options with { SyncIntervalMax = TimeSpan.Zero, CompactsSegments = compactsLog }, TimeProvider.System,
+                NoStations.Instance, "writer");
     }
 
     /// <summary>Looks at the metadata before the comparison or the backup does; counts from 1.</summary>
@@ -98,9 +99,10 @@ internal sealed class LoggedWorld : IAsyncDisposable
         Id = segment, Collection = Collection, Partition = Partition, Channel = Shard, State = SegmentState.Growing,
     });
 
-    public static async Task<LoggedWorld> StartAsync(bool isLocal = true, bool isLoaded = false, string? secondsToLive = null)
+    public static async Task<LoggedWorld> StartAsync(
+        bool isLocal = true, bool isLoaded = false, string? secondsToLive = null, bool compactsLog = true)
     {
-        var world = new LoggedWorld(isLocal);
+        var world = new LoggedWorld(isLocal, compactsLog);
         await world._log.CreateAsync(PChannel.Name, Never);
         world._writer = await world._log.OpenWriterAsync(PChannel.Name, new Term(1), Never);
         world._objects = isLocal ? await LocalObjectStore.OpenAsync(new RealDisk(world._folder.Path), "objects", Never) : world._bucket;
@@ -342,7 +344,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
         RandomAccess.Write(file, one, offset);
     }
 
-    /// <summary>Damages the block that holds an entry, in a folder or in a bucket.</summary>
+    /// <summary>Damages the block that holds an entry. In a bucket, turn off log compaction, which could copy the block first.</summary>
     public async Task DamageAsync(LogPosition entry)
     {
         if (_isLocal)
