@@ -18,17 +18,16 @@ namespace MiniMilvus.Maintenance;
 public sealed class Deployment : IDisposable
 {
     private static readonly string[] Ours = ["logs", "meta", "objects"];
-    private readonly S3ObjectStore? _s3;
     private readonly Func<MetaRange, RepairSource> _sourceOf;
 
     private Deployment(
-        DeploymentOptions options, ReadOnlyDisk? folder, S3ObjectStore? s3, MetadataView metadata, IProcessConnections connections,
+        DeploymentOptions options, ReadOnlyDisk? folder, IObjectStore? s3, MetadataView metadata, IProcessConnections connections,
         TimeProvider time)
     {
-        (Metadata, _s3) = (metadata, s3);
+        (Metadata, IsLocal) = (metadata, s3 is null);
         if (s3 is not null)
         {
-            Name = s3.Options.Name;
+            Name = options.Bucket!.Name;
             var patient = RetryingObjectStore.ForReaders(s3, time);
             Objects = new ObjectCheck((IObjectStore)patient, metadata.ReadAsync);
             Store = new ReadOnlyObjectStore(patient);
@@ -53,7 +52,7 @@ public sealed class Deployment : IDisposable
     /// <summary>Where log and segments lie, for messages.</summary>
     public string Name { get; }
 
-    public bool IsLocal => _s3 is null;
+    public bool IsLocal { get; }
 
     public MetadataView Metadata { get; }
 
@@ -69,25 +68,35 @@ public sealed class Deployment : IDisposable
 
     internal MetadataAge Age { get; }
 
+    private S3ObjectStore? Client { get; init; }
+
     /// <param name="options">Where it lies.</param>
     /// <param name="connections">Outlive it.</param>
     /// <param name="notes">Where it is said, once, that metadata cannot be had.</param>
     /// <param name="time">The clock.</param>
     /// <param name="ct">Ends it.</param>
     /// <exception cref="MiniMilvusException">Invalid: no such folder or bucket; Unavailable: the store does not answer.</exception>
-    public static async Task<Deployment> OpenAsync(
-        DeploymentOptions options, IProcessConnections connections, TextWriter notes, TimeProvider time, CancellationToken ct)
+    public static Task<Deployment> OpenAsync(
+        DeploymentOptions options, IProcessConnections connections, TextWriter notes, TimeProvider time, CancellationToken ct) =>
+        OpenAsync(options, DeploymentStores.Real, connections, notes, time, ct);
+
+    internal static async Task<Deployment> OpenAsync(
+        DeploymentOptions options, DeploymentStores stores, IProcessConnections connections, TextWriter notes, TimeProvider time,
+        CancellationToken ct)
     {
-        var folder = FindFolder(options.DataFolder, isRequired: options.Bucket is null);
-        var s3 = options.Bucket is { } bucket ? await S3ObjectStore.OpenAsync(bucket with { CreatesBucket = false }, time, ct) : null;
+        var folder = FindFolder(stores, options.DataFolder, isRequired: options.Bucket is null);
+        var client = options.Bucket is { } settings && stores.Bucket is null
+            ? await S3ObjectStore.OpenAsync(settings with { CreatesBucket = false }, time, ct)
+            : null;
         try
         {
-            var metadata = new MetadataView(options, connections, folder, s3, notes, time);
-            return new Deployment(options, folder, s3, metadata, connections, time);
+            var bucket = options.Bucket is null ? null : stores.Bucket ?? client;
+            var metadata = new MetadataView(options, connections, folder, bucket, stores.Etcd, notes, time);
+            return new Deployment(options, folder, bucket, metadata, connections, time) { Client = client };
         }
         catch
         {
-            s3?.Dispose();
+            client?.Dispose();
             throw;
         }
     }
@@ -110,7 +119,7 @@ public sealed class Deployment : IDisposable
 
     public void Dispose()
     {
-        _s3?.Dispose();
+        Client?.Dispose();
         Metadata.Dispose();
     }
 
@@ -121,12 +130,12 @@ public sealed class Deployment : IDisposable
             [.. (known?.Entries ?? []).Where(e => e.Key.StartsWith(prefix, StringComparison.Ordinal))], known?.Revision ?? 0);
     }
 
-    private static ReadOnlyDisk? FindFolder(string folder, bool isRequired)
+    private static ReadOnlyDisk? FindFolder(DeploymentStores stores, string folder, bool isRequired)
     {
-        var exists = Directory.Exists(folder);
-        if (exists && Ours.Any(name => Directory.Exists(Path.Combine(folder, name))))
+        var exists = stores.FolderExists(folder);
+        if (exists && Ours.Any(name => stores.FolderExists(Path.Combine(folder, name))))
         {
-            return new ReadOnlyDisk(new RealDisk(folder));
+            return new ReadOnlyDisk(stores.OpenFolder(folder));
         }
 
         return isRequired

@@ -12,9 +12,6 @@ namespace MiniMilvus.Maintenance;
 /// </summary>
 internal static class MetadataPlace
 {
-    public static async Task<bool> IsInFolderAsync(string dataFolder, Func<Task<IObjectStore>> bucket, CancellationToken ct) =>
-        Directory.Exists(Path.Combine(dataFolder, "meta")) && await IsInFolderAsync(new RealDisk(Path.GetFullPath(dataFolder)), bucket, ct);
-
     /// <summary>An empty store does not count, because a rejected start leaves one behind.</summary>
     /// <param name="bucket">Called only if a move has left an inactive copy, which counts while that move is unfinished.</param>
     public static async Task<bool> IsInFolderAsync(IDisk folder, Func<Task<IObjectStore>> bucket, CancellationToken ct)

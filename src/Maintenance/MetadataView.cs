@@ -26,8 +26,8 @@ public sealed class MetadataView : IDisposable
     private EtcdMetaStore? _etcd;
 
     internal MetadataView(
-        DeploymentOptions options, IProcessConnections connections, IDisk? folder, IObjectStore? bucket, TextWriter notes,
-        TimeProvider time)
+        DeploymentOptions options, IProcessConnections connections, IDisk? folder, IObjectStore? bucket, IMetaStore? sharedEtcd,
+        TextWriter notes, TimeProvider time)
     {
         (_notes, _time) = (notes, time);
         _objects = bucket ?? LocalObjectStore.View(folder!, "objects");
@@ -35,7 +35,7 @@ public sealed class MetadataView : IDisposable
         {
             var etcd = options.Etcd with { RequestTimeout = AnswerTime };
             etcd.Validate();
-            (Place, _read) = (etcd.ToString(), ct => ReadEtcdAsync(etcd, ct));
+            (Place, _read) = (etcd.ToString(), async ct => await (sharedEtcd ?? await OpenEtcdAsync(etcd, ct)).RangeAsync("", ct));
         }
         else if (options.CoordinatorAddress.Length > 0)
         {
@@ -161,7 +161,7 @@ public sealed class MetadataView : IDisposable
         DeploymentOptions options, IDisk? folder, IObjectStore? bucket, CancellationToken ct)
     {
         if (bucket is null || !(options.IsMetadataInBucket
-            ?? !await MetadataPlace.IsInFolderAsync(options.DataFolder, () => Task.FromResult(bucket), ct)))
+            ?? (folder is null || !await MetadataPlace.IsInFolderAsync(folder, () => Task.FromResult(bucket), ct))))
         {
             return folder is null ? null : await EmbeddedMetaReader.ReadAsync(folder, "meta", ct);
         }
@@ -174,11 +174,8 @@ public sealed class MetadataView : IDisposable
         return Journal.Number > 0 ? all : null;
     }
 
-    private async ValueTask<MetaRange?> ReadEtcdAsync(EtcdOptions options, CancellationToken ct)
-    {
+    private async ValueTask<IMetaStore> OpenEtcdAsync(EtcdOptions options, CancellationToken ct) =>
         _etcd ??= await EtcdMetaStore.OpenAsync(options, _time, ct);
-        return await _etcd.RangeAsync("", ct);
-    }
 
     private async ValueTask<T> WithinAsync<T>(Func<CancellationToken, ValueTask<T>> call, CancellationToken ct)
     {

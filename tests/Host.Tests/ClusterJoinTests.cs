@@ -34,7 +34,7 @@ public sealed class ClusterJoinTests(SecuredCoordinator coordinator) : IClassFix
     public async Task Node_with_either_secret_registers_its_version(string secret)
     {
         await using var node = await MiniMilvusServer.StartAsync(Node with { RoleSecret = secret }, default);
-        using var verb = new ProcessConnections(Node);
+        using var verb = Commands.Of(Node, TextWriter.Null).Connect();
         var meta = verb.ConnectMetadata(coordinator.Address);
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         NodeSession? session;
@@ -179,7 +179,7 @@ public sealed class ClusterJoinTests(SecuredCoordinator coordinator) : IClassFix
         Assert.Matches($@"^QueryNode at 127\.0\.0\.1(:\d+)? \(coordinator {node.CoordinatorAddress}\) cannot start: [^\n]+$", e.Message);
         Assert.Equal((kind, ""), (e.Kind, printed.ToString()));
 
-        using var verb = new ProcessConnections(Node);
+        using var verb = Commands.Of(Node, TextWriter.Null).Connect();
         Assert.NotNull(await DeploymentMark.FindIdAsync(verb.ConnectMetadata(coordinator.Address), limit.Token));
     }
 }

@@ -135,7 +135,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
     {
         await MoveAsync(Local);
         await MetadataStores.MoveAsync(
-            Local with { StorageType = StorageType.Remote }, MetaType.Embedded, Hooks, TextWriter.Null, TimeProvider.System, default);
+            new(Local with { StorageType = StorageType.Remote }, TextWriter.Null) { Hooks = Hooks }, MetaType.Embedded, default);
 
         Assert.Contains("the database was moved", await FindRejectionAsync(Local), StringComparison.Ordinal);
         Assert.Null(await FindRejectionAsync(Local with { StorageType = StorageType.Remote }));
@@ -214,7 +214,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
     private async Task<string> MoveAsync(HostOptions options)
     {
         using var output = new StringWriter();
-        await MetadataStores.MoveAsync(options, MetaType.Bucket, Hooks, output, TimeProvider.System, default);
+        await MetadataStores.MoveAsync(new(options, output) { Hooks = Hooks }, MetaType.Bucket, default);
         return output.ToString();
     }
 

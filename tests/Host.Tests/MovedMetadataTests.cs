@@ -71,7 +71,7 @@ public sealed class MovedMetadataTests : IDisposable
     private async Task<string> MoveAsync(HostOptions options, MetaType to)
     {
         using var output = new StringWriter();
-        await MetadataStores.MoveAsync(options, to, Hooks, output, TimeProvider.System, default);
+        await MetadataStores.MoveAsync(new(options, output) { Hooks = Hooks }, to, default);
         return output.ToString();
     }
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Storage.Objects;
@@ -41,10 +42,10 @@ public sealed class OldMetadataTests : IDisposable
 
         var before = DataFiles();
         await AssertRejectedAsync(MiniMilvusServer.StartAsync(Options, ServerHooks.None, default), reason);
-        await AssertRejectedAsync(RepairVerb.RunAsync(Options, null, true, TextWriter.Null, TimeProvider.System, default), reason);
+        await AssertRejectedAsync(RepairVerb.RunAsync(new(Options, TextWriter.Null), null, true, default), reason);
         using StringWriter doctor = new(), verify = new();
         Assert.Equal(1, await DoctorVerb.RunAsync(Options, json: true, doctor, TimeProvider.System, default));
-        Assert.Equal(1, await VerifyVerb.RunAsync(Options, againstLog: false, verify, TimeProvider.System, default));
+        Assert.Equal(1, await VerifyVerb.RunAsync(new(Options, verify), againstLog: false, default));
         Assert.All([doctor, verify], output => Assert.Contains(reason, output.ToString(), StringComparison.Ordinal));
         Assert.Equal(before, DataFiles());
 

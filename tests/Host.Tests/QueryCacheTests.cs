@@ -80,7 +80,7 @@ public sealed class QueryCacheTests : IDisposable
         var metrics = new Uri($"http://{server.HttpAddress}/metrics");
         using var http = new HttpClient();
         Assert.Contains("\nminimilvus_cache_hits", await http.GetStringAsync(metrics), StringComparison.Ordinal);
-        using var connections = new ProcessConnections(Options);
+        using var connections = Commands.Of(Options, TextWriter.Null).Connect();
         var check = new CacheCheck(Options with { HttpPort = metrics.Port }, connections.Peers);
         foreach (var address in new[] { "", server.RoleAddress })
         {

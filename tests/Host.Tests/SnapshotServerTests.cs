@@ -2,6 +2,7 @@ using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
 using MsgBase = MiniMilvus.Contracts.Wire.Common.MsgBase;
@@ -56,7 +57,7 @@ public sealed class SnapshotServerTests(RestServer server) : IClassFixture<RestS
 
         var (options, folder) = (new HostOptions { DataFolder = server.Folder }, new TemporaryFolder());
         using var output = new StringWriter();
-        Assert.True(await VerifyVerb.RunAsync(options, againstLog: true, output, TimeProvider.System, default) == 0, output.ToString());
+        Assert.True(await VerifyVerb.RunAsync(new(options, output), againstLog: true, default) == 0, output.ToString());
         Assert.Contains("inherited by forks", output.ToString());
         var backup = new BackupRequest("default", "undone", folder.Path, null);
         await BackupVerb.BackupAsync(options, backup, output, TimeProvider.System, default);

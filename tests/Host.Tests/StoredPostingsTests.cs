@@ -1,3 +1,4 @@
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
 
@@ -24,7 +25,7 @@ public sealed class StoredPostingsTests(RestServer server) : IClassFixture<RestS
             """);
         var (options, folder) = (new HostOptions { DataFolder = server.Folder }, new TemporaryFolder());
         using var output = new StringWriter();
-        Assert.True(await VerifyVerb.RunAsync(options, againstLog: true, output, TimeProvider.System, default) == 0, output.ToString());
+        Assert.True(await VerifyVerb.RunAsync(new(options, output), againstLog: true, default) == 0, output.ToString());
         var backup = new BackupRequest("default", "fork", folder.Path, null);
         await BackupVerb.BackupAsync(options, backup, output, TimeProvider.System, default);
         var restore = new RestoreRequest(folder.Path, server.Http.BaseAddress!.Authority, null, "restored", IsCheck: false);

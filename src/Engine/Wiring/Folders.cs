@@ -31,5 +31,5 @@ internal class Folders
 
     public virtual IDisposable LockShared(string path) => FolderLock.AcquireShared(Path.GetFullPath(path));
 
-    public virtual bool IsLocked(string path) => FolderLock.FindOwner(path) is not null;
+    public virtual string? FindOwner(string path) => FolderLock.FindOwner(Path.GetFullPath(path));
 }

@@ -1,7 +1,7 @@
-using System.Security.Cryptography;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Maintenance.Repair;
@@ -13,9 +13,9 @@ using MiniMilvus.Storage.Progress;
 namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Opens the stores for a move, or a repair of the metadata, as a coordinator does, which excludes a server.</summary>
-internal sealed class MetadataStores(
-    HostOptions options, ServerHooks hooks, OwnedResources resources, TextWriter output, TimeProvider time) : IMetadataStores
+internal sealed class MetadataStores(HostOptions options, CommandContext command, OwnedResources resources) : IMetadataStores
 {
+    private readonly Platform _platform = command.Platform;
     private readonly Dictionary<MetadataStoreKind, StoreOpener> _opened = [];
     private MetadataStoreKind _source;
     private bool _movesData;
@@ -24,23 +24,23 @@ internal sealed class MetadataStores(
 
     private HostOptions Remote => options with { StorageType = StorageType.Remote };
 
-    /// <param name="options">The settings of the server before the move.</param>
-    public static async Task MoveAsync(
-        HostOptions options, MetaType to, ServerHooks hooks, TextWriter output, TimeProvider time, CancellationToken ct)
+    /// <param name="command">Has the settings of the server before the move.</param>
+    public static async Task MoveAsync(CommandContext command, MetaType to, CancellationToken ct)
     {
+        var options = command.Options;
         if (options.StorageType == StorageType.Local && to == MetaType.Bucket && options.Minio == new MinioOptions())
         {
             throw MiniMilvusException.Invalid("--to bucket requires the bucket's settings, such as --minio.address and --minio.bucketName");
         }
 
-        if (options.StorageType == StorageType.Local && !Directory.Exists(Path.Combine(options.DataFolder, "objects")))
+        if (options.StorageType == StorageType.Local && !HasFiles(command))
         {
             throw MiniMilvusException.Invalid($"--data '{options.DataFolder}' holds no database; for a bucket, use --storageType remote");
         }
 
         await using var resources = new OwnedResources();
         var alone = options with { Roles = Roles.All, Coordinator = options.Coordinator with { EnableActiveStandby = false } };
-        MetadataStores Stores(HostOptions settings) => new(settings, hooks, resources, output, time);
+        MetadataStores Stores(HostOptions settings) => new(settings, command, resources);
         var local = alone with
         {
             StorageType = StorageType.Local,
@@ -53,12 +53,12 @@ internal sealed class MetadataStores(
     }
 
     /// <summary>Applies a repair, unless the metadata has changed since the revision that it was planned on.</summary>
-    public static async Task RepairAsync(
-        HostOptions options, List<RepairStep> steps, long revision, TimeProvider time, CancellationToken ct)
+    public static async Task RepairAsync(CommandContext command, List<RepairStep> steps, long revision, CancellationToken ct)
     {
+        var options = command.Options;
         await using var resources = new OwnedResources();
         var alone = options with { Roles = Roles.All, Coordinator = options.Coordinator with { EnableActiveStandby = false } };
-        var stores = new MetadataStores(alone, ServerHooks.None, resources, TextWriter.Null, time);
+        var stores = new MetadataStores(alone, command with { Output = TextWriter.Null }, resources);
         var objects = await stores.Open(alone).ConnectAsync(mayCreate: false, ct);
         var meta = steps.Exists(step => step.Records.Count > 0) ? await stores.OwnAsync(await stores.FindAsync(objects, ct), ct) : null;
         if (meta is not null && (await meta.RangeAsync("", ct)).Entries.Any(e => e.ModRevision > revision && e.Lease == 0))
@@ -78,7 +78,7 @@ internal sealed class MetadataStores(
 
     public async Task<IMetaStore> OwnAsync(MetadataStoreKind kind, CancellationToken ct)
     {
-        await output.WriteLineAsync($"locking {NameOf(kind)}");
+        await command.Output.WriteLineAsync($"locking {NameOf(kind)}");
         var type = Enum.GetValues<MetaType>().Single(type => KindOf(type) == kind);
         var stores = _opened[kind] = Open((kind == MetadataStoreKind.Bucket ? Remote : options) with { MetaType = type });
         if (kind == MetadataStoreKind.Bucket)
@@ -113,17 +113,20 @@ internal sealed class MetadataStores(
     };
 
     private async Task<MetadataStoreKind> FindAsync(IObjectStore objects, CancellationToken ct) =>
-        await BucketMetadata.IsPossibleAsync(options, Platform.Real.Folders, () => Task.FromResult(objects), ct)
+        await BucketMetadata.IsPossibleAsync(options, _platform.Folders, () => Task.FromResult(objects), ct)
             ? MetadataStoreKind.Bucket
             : KindOf(options.MetaType);
 
-    private static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1;
+    private static bool HasFiles(CommandContext command) =>
+        command.Platform.Folders.Exists(Path.Combine(command.Options.DataFolder, "objects"));
+
+    private long NewId() => (BitConverter.ToInt64(_platform.RandomBytes(sizeof(long))) & long.MaxValue) | 1;
 
     /// <summary>Returns false if the data is already in the bucket, so that at most the metadata must move.</summary>
     /// <param name="given">Users pass the storage type of either side.</param>
     private async Task<bool> TryMoveFolderAsync(StorageType given, CancellationToken ct)
     {
-        if (!Directory.Exists(Path.Combine(options.DataFolder, "objects")))
+        if (!HasFiles(command))
         {
             return false;
         }
@@ -131,7 +134,7 @@ internal sealed class MetadataStores(
         var (source, target) = (Open(options), Open(Remote));
         var files = await source.ConnectAsync(mayCreate: false, ct);
         await target.ConnectAsync(mayCreate: true, ct);
-        var bucket = RetryingObjectStore.ForReaders(target.Counter!, time); // Without the guard, which expects logs to be written in order.
+        var bucket = RetryingObjectStore.ForReaders(target.Counter!, command.Time); // Its guard expects logs to be written in order.
         var (own, there) = (await DeploymentMark.FindAsync(files, ct), await DeploymentMark.FindAsync(bucket, ct));
 
         // A deployment on etcd and a bucket does not use its folder, which may therefore hold any other database.
@@ -142,10 +145,11 @@ internal sealed class MetadataStores(
         }
 
         (_source, _movesData) = (KindOf(options.MetaType), true);
-        var mover = new MetadataMover(bucket, target.Place, this) { Folder = new(source.Disk!, files, bucket, target.Place, output, time) };
+        var copy = new FolderCopy(source.Disk!, files, bucket, target.Place, command.Output, command.Time);
+        var mover = new MetadataMover(bucket, target.Place, this) { Folder = copy };
         await mover.MoveAsync(_source, MetadataStoreKind.Bucket, NewId(), ct);
-        await output.WriteLineAsync($"the database is now in {target.Place}; {source.Place} is retired");
-        await output.WriteLineAsync("start the server with these settings and --storageType remote, without --metaType");
+        await command.Output.WriteLineAsync($"the database is now in {target.Place}; {source.Place} is retired");
+        await command.Output.WriteLineAsync("start the server with these settings and --storageType remote, without --metaType");
         return true;
     }
 
@@ -155,19 +159,19 @@ internal sealed class MetadataStores(
         var objects = await stores.ConnectAsync(mayCreate: false, ct);
         _source = await FindAsync(objects, ct);
         var hasMoved = await new MetadataMover(objects, stores.Place, this).MoveAsync(_source, to, NewId(), ct);
-        await output.WriteLineAsync($"the metadata is {(hasMoved ? "now" : "already")} in {NameOf(to)}");
-        await output.WriteLineAsync(to == MetadataStoreKind.Etcd ? "start the server with these settings and --metaType etcd"
+        await command.Output.WriteLineAsync($"the metadata is {(hasMoved ? "now" : "already")} in {NameOf(to)}");
+        await command.Output.WriteLineAsync(to == MetadataStoreKind.Etcd ? "start the server with these settings and --metaType etcd"
             : options.ChosenMetaType is { } chosen && KindOf(chosen) != to ? "start the server with these settings, but without --metaType"
             : "start the server with these settings");
     }
 
     /// <summary>A store that loses its ownership fails its next transaction, so the notification is not needed.</summary>
     private StoreOpener Open(HostOptions settings) =>
-        new(settings, hooks, Platform.Real with { Time = time }, NoStations.Instance, resources, failed: _ => { }, NullLogger.Instance);
+        new(settings, command.Hooks, _platform, NoStations.Instance, resources, failed: _ => { }, NullLogger.Instance);
 
     private async Task<IMetaStore> OwnBucketAsync(StoreOpener stores, CancellationToken ct)
     {
-        var journal = new BucketJournal(await stores.ConnectAsync(mayCreate: false, ct), BucketJournal.ServerPrefix, time);
+        var journal = new BucketJournal(await stores.ConnectAsync(mayCreate: false, ct), BucketJournal.ServerPrefix, command.Time);
         if (_source == MetadataStoreKind.Bucket && await DeploymentMark.FindAsync(journal, ct) is not { IsInactive: true })
         {
             await RequireCurrentAsync(_source, journal, ct); // The takeover would reuse the numbers of missing objects.
@@ -178,12 +182,12 @@ internal sealed class MetadataStores(
             throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"{store} has no conditional puts, so it cannot hold the metadata");
         }
 
-        var owner = new BucketOwner(ProcessMark.Self, RandomNumberGenerator.GetHexString(16, lowercase: true))
+        var owner = new BucketOwner(_platform.Processes.Self, _platform.RandomHex(16))
         {
-            IsAlive = ProcessMark.IsAlive,
+            IsAlive = _platform.Processes.IsAlive,
             FoundAlive = holder =>
                 throw MiniMilvusException.Conflict(ErrorReason.NotReady, $"{Remote.DataPlace} is in use by {holder}; stop it first"),
         };
-        return resources.Add(await BucketMetaStore.OpenAsync(journal, owner, time, ct));
+        return resources.Add(await BucketMetaStore.OpenAsync(journal, owner, command.Time, ct));
     }
 }

@@ -147,7 +147,7 @@ internal sealed class StoreOpener(
         {
             await Task.Delay(HostLimits.LockPoll, _time, ct);
         }
-        while (platform.Folders.IsLocked(folder) && _time.GetElapsedTime(began) < HostLimits.StandbyPause);
+        while (platform.Folders.FindOwner(folder) is not null && _time.GetElapsedTime(began) < HostLimits.StandbyPause);
     }
 
     public async Task<IObjectStore> OpenObjectsAsync(IMetaStore meta, CancellationToken ct)

@@ -5,7 +5,7 @@ using System.Text;
 using Grpc.Core;
 using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Segments.Backups;
@@ -45,7 +45,7 @@ internal static class BackupVerb
         HostOptions options, BackupRequest request, TextWriter output, TimeProvider time, CancellationToken ct)
     {
         var point = BackupPoint.Parse(request.At);
-        using var connections = new ProcessConnections(options);
+        using var connections = Commands.Of(options, output).Connect();
         using var deployment = await OpenAsync(options, connections, output, time, ct);
         using var folder = await BackupFolder.CreateAsync(request.To, ct);
         var manifest = await new BackupJob(deployment.Logs, deployment.Store, deployment.Metadata.ReadAsync, folder.Store, time)
@@ -62,15 +62,12 @@ internal static class BackupVerb
 
     public static async Task<int> BackupAllAsync(HostOptions options, string to, TextWriter output, TimeProvider time, CancellationToken ct)
     {
-        using var connections = new ProcessConnections(options);
+        using var connections = Commands.Of(options, output).Connect();
         using var deployment = await OpenAsync(options, connections, output, time, ct);
         using var folder = await BackupFolder.CreateAsync(to, isWhole: true, ct);
-        var run = new BackupRun(deployment.Logs, deployment.Store, deployment.Metadata.ReadAsync, time)
-        {
-            Report = manifest => output.WriteLineAsync(
-                $"backed up {Describe(manifest)} to {BackupFolder.PathOf(folder.Path, manifest.Collection.Id)}"),
-        };
-        var (whole, isComplete) = await DeploymentBackup.WriteAsync(run, folder, time, ct);
+        var (whole, isComplete) = await DeploymentBackup.WriteAsync(
+            deployment, folder.Store, id => folder.CreateStoreAsync(id, ct), manifest => output.WriteLineAsync(
+                $"backed up {Describe(manifest)} to {BackupFolder.PathOf(folder.Path, manifest.Collection.Id)}"), time, ct);
         folder.Keep();
         await output.WriteLineAsync($"backed up {Describe(whole)} to {folder.Path}");
         await ListLeftOutAsync(whole, output);

@@ -35,7 +35,7 @@ internal static partial class CommandLine
                 "bucket" => MetaType.Bucket,
                 var other => throw MiniMilvusException.Invalid($"--to: expected folder, etcd or bucket, found '{other}'"),
             };
-            await MetadataStores.MoveAsync(load(parsed).Options, target, ServerHooks.None, Console.Out, TimeProvider.System, ct);
+            await MetadataStores.MoveAsync(new(load(parsed).Options, Console.Out), target, ct);
             return 0;
         }, Unreachable));
         return move;

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Maintenance.Repair;
 
@@ -29,11 +30,12 @@ internal static partial class CommandLine
         log.TreatUnmatchedTokensAsErrors = false;
         log.SetAction((parsed, ct) => GuardAsync(() =>
         {
-            var (options, only, isAccepted) = (load(parsed).Options, CheckName(parsed.GetValue(name)), parsed.GetValue(accepts));
+            var command = Commands.Of(load(parsed).Options, Console.Out);
+            var (only, isAccepted) = (CheckName(parsed.GetValue(name)), parsed.GetValue(accepts));
             return parsed.GetValue(cuts)
                 ? new RepairPlanVerb(source => LogCut.PlanAsync(source, only, ct))
-                    .RunAsync(options, isAccepted ? Consent.DataLoss : Consent.None, Console.Out, TimeProvider.System, ct)
-                : RepairVerb.RunAsync(options, only, isAccepted, Console.Out, TimeProvider.System, ct);
+                    .RunAsync(command, isAccepted ? Consent.DataLoss : Consent.None, ct)
+                : RepairVerb.RunAsync(command, only, isAccepted, ct);
         }, Unreachable));
 
         var collection = new Option<string?>("--destroy")
@@ -66,8 +68,7 @@ internal static partial class CommandLine
         command.Description += ". Exit codes: 0 done; 1 not applied, or the server is running; 2 invalid arguments; 3 store unreachable";
         command.TreatUnmatchedTokensAsErrors = false;
         command.SetAction((parsed, ct) => GuardAsync(() => verb(parsed, ct).RunAsync(
-            load(parsed).Options, consents.LastOrDefault(c => parsed.GetValue(c.Value)).Key, Console.Out, TimeProvider.System, ct),
-            Unreachable));
+            Commands.Of(load(parsed).Options, Console.Out), consents.LastOrDefault(c => parsed.GetValue(c.Value)).Key, ct), Unreachable));
         return command;
     }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Cli;
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Engine.Configuration;
 
 namespace MiniMilvus.Host.Cli;
@@ -237,7 +238,7 @@ internal static partial class CommandLine
         };
         verify.TreatUnmatchedTokensAsErrors = false;
         verify.SetAction((parsed, ct) => GuardAsync(
-            () => VerifyVerb.RunAsync(load(parsed).Options, parsed.GetValue(againstLog), Console.Out, TimeProvider.System, ct),
+            () => VerifyVerb.RunAsync(Commands.Of(load(parsed).Options, Console.Out), parsed.GetValue(againstLog), ct),
             Unreachable));
         return verify;
     }

@@ -1,4 +1,4 @@
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Maintenance.Doctor;
 
@@ -11,7 +11,7 @@ internal static class DoctorVerb
 {
     public static async Task<int> RunAsync(HostOptions options, bool json, TextWriter output, TimeProvider time, CancellationToken ct)
     {
-        using var connections = new ProcessConnections(options);
+        using var connections = Commands.Of(options, output).Connect();
         InstructionSets.Choose(options.SimdType);
         var check = new HealthCheck(DeploymentSettings.Of(options), connections, time)
         {

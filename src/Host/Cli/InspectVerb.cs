@@ -3,7 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Engine;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Commands;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
@@ -22,7 +22,7 @@ internal static class InspectVerb
     public static async Task<int> RunAsync(
         HostOptions options, InspectRequest request, TextWriter output, TimeProvider time, CancellationToken ct)
     {
-        using var connections = new ProcessConnections(options);
+        using var connections = Commands.Of(options, output).Connect();
         using var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, output, time, ct);
         return request.Log is { } name
             ? await ShowAsync(deployment.Logs, await deployment.Logs.InspectAsync(name, ct), request, output, ct)

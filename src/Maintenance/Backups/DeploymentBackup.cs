@@ -1,3 +1,4 @@
+using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Catalog;
@@ -10,11 +11,12 @@ internal static class DeploymentBackup
 {
     /// <returns>IsComplete is false if a collection was left out because it is known to be damaged (D6).</returns>
     public static async Task<(DeploymentManifest Manifest, bool IsComplete)> WriteAsync(
-        BackupRun run, BackupFolder folder, TimeProvider time, CancellationToken ct)
+        Deployment source, IObjectStore target, Func<CollectionId, ValueTask<IObjectStore>> create, Func<BackupManifest, Task> report,
+        TimeProvider time, CancellationToken ct)
     {
+        var run = new BackupRun(source.Logs, source.Store, source.Metadata.ReadAsync, time) { Report = report };
         var catalog = await run.RunAsync(
-            catalog => [.. Usable(catalog).Where(c => !IsDamaged(catalog, c))], id => folder.CreateStoreAsync(id, ct),
-            new BackupPoint.Latest(), ct);
+            catalog => [.. Usable(catalog).Where(c => !IsDamaged(catalog, c))], create, new BackupPoint.Latest(), ct);
         var damaged = Usable(catalog).Where(c => IsDamaged(catalog, c)).ToList();
         var manifest = new DeploymentManifest
         {
@@ -31,7 +33,7 @@ internal static class DeploymentBackup
                 "idempotency keys, subscription tokens and past states of rows",
             ],
         };
-        await folder.Store.PutAsync(DeploymentManifest.Key, new(manifest.Encode()), PutCondition.Always, ct);
+        await target.PutAsync(DeploymentManifest.Key, new(manifest.Encode()), PutCondition.Always, ct);
         return (manifest, damaged.Count == 0);
     }
 

@@ -58,10 +58,10 @@ public sealed class SubscriptionGapTests : IAsyncLifetime
 
         await _server.Server.DisposeAsync();
         var (options, hooks) = (TestHost.In(_server.Folder), new ServerHooks { SharedMeta = new MemoryMetaStore(TimeProvider.System) });
-        await MetadataStores.MoveAsync(options, MetaType.Etcd, hooks, TextWriter.Null, TimeProvider.System, default);
+        await MetadataStores.MoveAsync(new(options, TextWriter.Null) { Hooks = hooks }, MetaType.Etcd, default);
         Directory.Delete(Path.Combine(_server.Folder, "meta"), recursive: true);
         await MetadataStores.MoveAsync(
-            options with { MetaType = MetaType.Etcd }, MetaType.Embedded, hooks, TextWriter.Null, TimeProvider.System, default);
+            new(options with { MetaType = MetaType.Etcd }, TextWriter.Null) { Hooks = hooks }, MetaType.Embedded, default);
         await _server.RestartAsync();
 
         Assert.Equal("", await AcknowledgeAsync("a", before.Token));

@@ -43,7 +43,7 @@ internal sealed class SimMachine(SimWorld world) : Folders
 
     public override IDisposable LockShared(string path) => Acquire(path, isExclusive: false);
 
-    public override bool IsLocked(string path) => _locks.Exists(held => held.Path == path && held.IsHeld);
+    public override string? FindOwner(string path) => _locks.Find(held => held.Path == path && held.IsHeld)?.Holder.Name;
 
     private HeldLock Acquire(string path, bool isExclusive)
     {

@@ -1,8 +1,9 @@
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Host;
 using MiniMilvus.Maintenance;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Engine.Commands;
 
 /// <summary>The settings of a server, as the verbs need them that look at its deployment.</summary>
 internal static class DeploymentSettings

@@ -1,11 +1,11 @@
 using System.Globalization;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Host;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Engine.Commands;
 
 /// <summary>
 /// <c>minimilvus verify</c>: reads every block, every object and every record, says what is damaged, and what of the sealed segments
@@ -14,10 +14,11 @@ namespace MiniMilvus.Host.Cli;
 /// </summary>
 internal static class VerifyVerb
 {
-    public static async Task<int> RunAsync(HostOptions options, bool againstLog, TextWriter output, TimeProvider time, CancellationToken ct)
+    public static async Task<int> RunAsync(CommandContext command, bool againstLog, CancellationToken ct)
     {
-        using var connections = new ProcessConnections(options);
-        using var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, output, time, ct);
+        var (options, output) = command;
+        using var connections = command.Connect();
+        using var deployment = await command.OpenAsync(connections, ct);
         var (run, damages) = (new Verification(deployment.Logs, deployment.Objects), 0L);
         var said = new HashSet<string>(StringComparer.Ordinal);
         var repairs = new SortedSet<string>(StringComparer.Ordinal);

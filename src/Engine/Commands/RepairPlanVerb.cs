@@ -1,10 +1,8 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Host.Wiring;
-using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Repair;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Engine.Commands;
 
 /// <summary>Prints a repair plan, and applies it if the operator has accepted all that it needs.</summary>
 /// <param name="AcceptsOldMetadata">Whether the plan is valid for metadata that is older than its data.</param>
@@ -18,15 +16,16 @@ internal sealed record RepairPlanVerb(Func<RepairSource, Task<List<RepairStep>>>
     };
 
     /// <returns>1 if a repair is needed and was not applied.</returns>
-    public async Task<int> RunAsync(HostOptions options, Consent given, TextWriter output, TimeProvider time, CancellationToken ct)
+    public async Task<int> RunAsync(CommandContext command, Consent given, CancellationToken ct)
     {
+        var (options, output) = command;
         if (options.CoordinatorAddress.Length > 0)
         {
             throw MiniMilvusException.Invalid("a repair needs the coordinator's own settings, without --coordinator");
         }
 
-        using var connections = new ProcessConnections(options);
-        using var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, TextWriter.Null, time, ct);
+        using var connections = command.Connect();
+        using var deployment = await (command with { Output = TextWriter.Null }).OpenAsync(connections, ct);
         if (!AcceptsOldMetadata && await deployment.FindMetadataErrorAsync(ct) is { } error)
         {
             throw MiniMilvusException.Invalid(error); // D2
@@ -42,7 +41,7 @@ internal sealed record RepairPlanVerb(Func<RepairSource, Task<List<RepairStep>>>
         var needed = steps.Select(step => step.Needs).DefaultIfEmpty().Max();
         if (needed > Consent.None && needed <= given)
         {
-            await MetadataStores.RepairAsync(options, steps, source.Metadata.Revision, time, ct);
+            await MetadataStores.RepairAsync(command, steps, source.Metadata.Revision, ct);
         }
 
         await output.WriteLineAsync(steps.Count == 0 ? "nothing to repair"

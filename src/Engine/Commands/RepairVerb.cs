@@ -1,10 +1,10 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Host;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Repair;
-using MiniMilvus.Storage.Disk;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Engine.Commands;
 
 /// <summary>
 /// <c>minimilvus repair log</c>: says which entries of damaged logs are lost and, when that is accepted, gives them up, so that the logs
@@ -12,51 +12,41 @@ namespace MiniMilvus.Host.Cli;
 /// </summary>
 internal static class RepairVerb
 {
-    public static async Task<int> RunAsync(
-        HostOptions options, string? name, bool acceptsLoss, TextWriter output, TimeProvider time, CancellationToken ct)
+    public static async Task<int> RunAsync(CommandContext command, string? name, bool acceptsLoss, CancellationToken ct)
     {
-        using var connections = new ProcessConnections(options);
-        using var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, output, time, ct);
+        var (options, output) = command;
+        using var connections = command.Connect();
+        using var deployment = await command.OpenAsync(connections, ct);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var owned = new List<FolderOwner>();
-        try
+        await using var owned = new OwnedResources();
+        var disk = deployment.IsLocal ? command.Platform.Folders.Open(options.DataFolder) : null;
+        foreach (var folder in deployment.IsLocal ? FoldersOf(options) : [])
         {
-            var disk = deployment.IsLocal ? new RealDisk(Path.GetFullPath(options.DataFolder)) : null;
-            foreach (var folder in deployment.IsLocal ? FoldersOf(options) : [])
+            if (acceptsLoss)
             {
-                if (acceptsLoss)
-                {
-                    owned.Add(await FolderOwner.AcquireAsync(
-                        folder, disk!.IsRemote, options.AllowUnlockedDataFolder, time, _ => ending.Cancel(), ct));
-                }
-                else if (FolderLock.FindOwner(folder) is { } owner)
-                {
-                    throw MiniMilvusException.Conflict(
-                        ErrorReason.NotReady, $"folder {folder} is in use by {owner}: expected the server to be stopped");
-                }
+                owned.Add(await command.Platform.Folders.OwnAsync(
+                    folder, disk!.IsRemote, options.AllowUnlockedDataFolder, command.Time, _ => ending.Cancel(), ct));
             }
-
-            if (await deployment.FindMetadataErrorAsync(ct) is { } error)
-            {
-                throw MiniMilvusException.Invalid(error); // D2
-            }
-
-            if (await deployment.Metadata.FindBucketOwnerAsync(ct) is { } server)
+            else if (command.Platform.Folders.FindOwner(folder) is { } owner)
             {
                 throw MiniMilvusException.Conflict(
-                    ErrorReason.NotReady, $"{deployment.Name} is in use by {server}: expected the server to be stopped");
+                    ErrorReason.NotReady, $"folder {Path.GetFullPath(folder)} is in use by {owner}: expected the server to be stopped");
             }
+        }
 
-            var repair = new LogRepair(deployment.Logs, deployment.Metadata.ReadAsync, disk);
-            return await RunAsync(repair, name, acceptsLoss, output, ending.Token);
-        }
-        finally
+        if (await deployment.FindMetadataErrorAsync(ct) is { } error)
         {
-            foreach (var one in owned)
-            {
-                await one.DisposeAsync();
-            }
+            throw MiniMilvusException.Invalid(error); // D2
         }
+
+        if (await deployment.Metadata.FindBucketOwnerAsync(ct) is { } server)
+        {
+            throw MiniMilvusException.Conflict(
+                ErrorReason.NotReady, $"{deployment.Name} is in use by {server}: expected the server to be stopped");
+        }
+
+        var repair = new LogRepair(deployment.Logs, deployment.Metadata.ReadAsync, disk);
+        return await RunAsync(repair, name, acceptsLoss, output, ending.Token);
     }
 
     private static async Task<int> RunAsync(LogRepair repair, string? name, bool acceptsLoss, TextWriter output, CancellationToken ct)
@@ -114,7 +104,7 @@ internal static class RepairVerb
     /// <summary>The metadata's folder too, when it is read there: its owner could be changing it.</summary>
     private static IEnumerable<string> FoldersOf(HostOptions options)
     {
-        var data = Path.GetFullPath(options.DataFolder);
+        var data = options.DataFolder;
         return options is { MetaType: MetaType.Embedded, CoordinatorAddress: "" }
             ? [Path.Combine(data, "meta"), Path.Combine(data, "logs")]
             : [Path.Combine(data, "logs")];

@@ -1,0 +1,11 @@
+using MiniMilvus.Engine.Commands;
+using MiniMilvus.Host.Security;
+
+namespace MiniMilvus.Host.Cli;
+
+internal static class Commands
+{
+    /// <summary>The context of a command that runs in this process, with the certificates that its settings name.</summary>
+    public static CommandContext Of(HostOptions options, TextWriter output) =>
+        new(options, output) { Tls = RoleTls.Load(options, TimeProvider.System) };
+}
