@@ -29,7 +29,8 @@ internal sealed class SimMachine(SimWorld world) : Folders
 
     public void CutPower() => _disks.Values.ToList().ForEach(disk => disk.PowerCut(world.Random.Next()));
 
-    public override bool Exists(string path) => _disks.ContainsKey(path);
+    public override bool Exists(string path) => _disks.ContainsKey(path)
+        || (_disks.GetValueOrDefault(Path.GetDirectoryName(path) ?? "") is { } disk && HasFolder(disk, Path.GetFileName(path)));
 
     public override IDisk Open(string path) =>
         new SimDisk(DiskAt(path).Mount(), SimProcess.Running, world.Scheduler, world.Random, world.IgnoresFlush, () => world.FreeBytes);
@@ -44,6 +45,15 @@ internal sealed class SimMachine(SimWorld world) : Folders
     public override IDisposable LockShared(string path) => Acquire(path, isExclusive: false);
 
     public override string? FindOwner(string path) => _locks.Find(held => held.Path == path && held.IsHeld)?.Holder.Name;
+
+    /// <summary>Suffers no faults, so the call completes at once.</summary>
+    private static bool HasFolder(SimulatedDisk disk, string name)
+    {
+        (var faults, disk.OnStep) = (disk.OnStep, null);
+        var folders = disk.Mount().ListFoldersAsync("", default).AsTask();
+        disk.OnStep = faults;
+        return folders.GetAwaiter().GetResult().Contains(name);
+    }
 
     private HeldLock Acquire(string path, bool isExclusive)
     {

@@ -36,6 +36,28 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
 
     public static string NameOf(Roles role) => role.ToString().ToLowerInvariant();
 
+    /// <summary>The clock, disks, network and stores of a new process, which may be a server or a command.</summary>
+    public static (Platform Platform, ServerHooks Hooks) Surroundings(SimWorld world, SimMachine machine, SimProcess process)
+    {
+        var (processes, compute) = (machine.Register(process), new SimComputePool(process, world.Random));
+        var platform = new Platform
+        {
+            ProcessName = processes.Self,
+            Processes = processes,
+            Folders = machine,
+            Time = process.Time,
+            RandomBytes = count => [.. Enumerable.Range(0, count).Select(_ => (byte)world.Random.Next())],
+            OpenChannel = (address, handler) => OpenChannel(world, process, address, handler),
+            Compute = pool => pool == "query" ? world.Options.Seams.Searches(compute) : compute,
+        };
+        return (platform, new()
+        {
+            Bucket = new SimBucket(new(world.Network, process, SimWorld.Bucket), world),
+            SharedMeta = new SimEtcd(new(world.Network, process, SimWorld.Etcd), world.Meta, world.Leadership, processes.Self),
+            Journal = world.Options.Meta,
+        });
+    }
+
     public void Start()
     {
         (Process, _stop) = (new(world.Scheduler, Name, world.NextClockOffset()), new());
@@ -84,25 +106,12 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
     {
         var (process, stop, seams) = (Process, _stop.Token, world.Options.Seams);
         var options = world.Options.For(role, world.Seed, string.Join(',', world.NodesOf(Roles.Coordinator).Select(n => n.Address)));
-        var (processes, compute) = (Machine.Register(process), new SimComputePool(process, world.Random));
-        var platform = new Platform
+        var (platform, stores) = Surroundings(world, Machine, process);
+        platform = platform with { PortProbe = this };
+        var hooks = stores with
         {
-            ProcessName = processes.Self,
-            Processes = processes,
-            Folders = Machine,
-            Time = process.Time,
-            RandomBytes = count => [.. Enumerable.Range(0, count).Select(_ => (byte)world.Random.Next())],
-            PortProbe = this,
-            OpenChannel = OpenChannel,
-            Compute = pool => pool == "query" ? seams.Searches(compute) : compute,
-        };
-        var hooks = new ServerHooks
-        {
-            Bucket = new SimBucket(new(world.Network, process, SimWorld.Bucket), world),
-            SharedMeta = new SimEtcd(new(world.Network, process, SimWorld.Etcd), world.Meta, world.Leadership, processes.Self),
-            Candidate = new(options.Coordinator.FailoverTimeout, isAlone: true, process.Time) { Processes = processes },
+            Candidate = new(options.Coordinator.FailoverTimeout, isAlone: true, process.Time) { Processes = platform.Processes },
             WaitsForBucket = true,
-            Journal = world.Options.Meta,
             Stations = world.Stations,
             Imports = files => world.Options.ImportFiles ?? files,
             Coordinator = (coordinator, catalog) => new CommitWatch(coordinator, catalog, world),
@@ -183,10 +192,10 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
         Process.DropCalls();
     }
 
-    private SimChannel OpenChannel(Uri address, SocketsHttpHandler handler)
+    private static SimChannel OpenChannel(SimWorld world, SimProcess process, Uri address, SocketsHttpHandler handler)
     {
         var isCoordinator = world.NodesOf(Roles.Coordinator).Exists(n => n.Name == address.Host);
-        return new(world.Network, Process, address.Host, new(
+        return new(world.Network, process, address.Host, new(
             isCoordinator ? TransportLimits.CoordinatorConnectTimeout : handler.ConnectTimeout,
             handler.KeepAlivePingDelay + handler.KeepAlivePingTimeout));
     }

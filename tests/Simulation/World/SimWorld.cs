@@ -83,6 +83,9 @@ internal sealed class SimWorld
 
     public List<SimNode> Nodes { get; }
 
+    /// <summary>The commands that a <see cref="SimOperator"/> is running.</summary>
+    public List<(SimProcess Process, SimMachine Machine)> Commands { get; } = [];
+
     /// <summary>The node whose code is running, unless its roles have not started.</summary>
     public SimNode? Running => Nodes.Find(n => n.Host is not null && n.Process == SimProcess.Running);
 
@@ -217,6 +220,7 @@ internal sealed class SimWorld
     {
         Kill();
         Log.Add("POWER CUT by the story");
+        Nodes.ForEach(node => KillCommands(node.Machine));
         Nodes.Select(n => n.Machine).Distinct().ToList().ForEach(machine => machine.CutPower());
     }
 
@@ -224,6 +228,7 @@ internal sealed class SimWorld
     public void CutLosingAllUnflushed()
     {
         Kill();
+        KillCommands(Front.Machine);
         Front.Machine.DiskAt(SimOptions.DataFolder).PowerCut(cutSeed: 0, survival: 0);
     }
 
@@ -306,12 +311,15 @@ internal sealed class SimWorld
         Log.Add($"FAULT {kind} of {caller.Name} at step {step.Number}: {station} of '{step.Path}' [{step.Offset}, +{step.Bytes})");
         if (FaultKinds.IsDeadly(kind))
         {
-            var machine = Nodes.Single(n => n.Process == caller).Machine;
+            var machine = Nodes.Find(n => n.Process == caller)?.Machine ?? Commands.Single(c => c.Process == caller).Machine;
+            KillCommands(machine);
             Nodes.FindAll(n => n.Machine == machine).ForEach(node => node.Kill());
         }
 
         return FaultKinds.Make(kind, step, Random);
     }
+
+    private void KillCommands(SimMachine machine) => Commands.FindAll(c => c.Machine == machine).ForEach(c => c.Process.Kill());
 
     private async Task SuperviseAsync()
     {
