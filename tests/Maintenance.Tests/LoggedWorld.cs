@@ -77,6 +77,9 @@ internal sealed class LoggedWorld : IAsyncDisposable
 
     public LogRepair Repair => new(Inspector, MetadataAsync, new RealDisk(_folder.Path));
 
+    internal async Task<List<RepairStep>> PlanMetadataRepairAsync() =>
+        await new MetadataRepair(new((await MetadataAsync(Never))!, Objects, null, _ => Inspector)).PlanAsync(Never);
+
     /// <summary>As of a log that lies in no folder.</summary>
     public LogRepair RepairOfBucket => new(Inspector, MetadataAsync, disk: null);
 

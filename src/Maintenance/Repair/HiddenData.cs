@@ -71,6 +71,13 @@ internal sealed class HiddenData(CatalogSnapshot catalog)
         }
     }
 
+    /// <summary>A change of properties leaves no trace in the log, so any time to live may have been removed or extended since.</summary>
+    public IEnumerable<RepairStep> Expirations() => catalog.Collections.Values
+        .Where(c => TimeToLive.Of(c) is not null && c.State != DdlState.Dropping).OrderBy(c => c.Id)
+        .Select(c => new RepairStep(Consent.DataLoss,
+            $"LOST rows of '{ShardStatus.NameOf(c)}' older than {c.Properties[TimeToLive.Property]} s, if that time to live was removed or "
+            + "extended after this metadata. To keep them, start with --dataCoord.enableCompaction false and change it again"));
+
     private static bool IsNewerPart(CollectionRecord collection, PartitionId id) =>
         collection.Partitions.Any(p => p.Id == id.Whole && p.State != DdlState.Dropping && p.Parts < id.PartNumber);
 

@@ -75,8 +75,9 @@ internal sealed class MetadataRepair(RepairSource source)
         _steps.AddRange(hidden.Plan(_lastTick));
         _steps.AddRange(await new SegmentRepair(adopted).PlanAsync(ct));
         await RemoveNewerFilesAsync(ct);
+        _steps.AddRange(hidden.Expirations());
         _steps.Add(new(Consent.Change, $"OLDER {reason}. Accepting it keeps its {_catalog.Collections.Count} collections, "
-            + $"{_catalog.Aliases.Count} aliases and its users; later changes to names, snapshots, passwords and privileges are undone")
+            + $"{_catalog.Aliases.Count} aliases and its users; later changes to names, properties, snapshots and access are undone")
         {
             Objects = _outdated,
             Records =
