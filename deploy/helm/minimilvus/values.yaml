@@ -31,10 +31,14 @@ requireZones: false
 
 # A CronJob that backs up the whole deployment. It also accepts image, settings, extraEnv, secretMounts, nodeSelector and tolerations.
 backup:
-  # An existing PersistentVolumeClaim with space for keep + 1 backups. If empty, no backups are taken.
+  # An existing PersistentVolumeClaim with space for keep + 2 backups: the complete ones, an incomplete one and the one
+  # being written. If empty, no backups are taken.
   claimName: ""
   schedule: "0 3 * * *"
+  # The number of complete backups.
   keep: 7
+  # A job that runs longer is stopped and fails.
+  deadlineHours: 20
   resources:
     requests: { cpu: 100m }
     limits: { memory: 4Gi }
@@ -45,6 +49,8 @@ alerts:
   # The labels by which your Prometheus selects them.
   labels: {}
   searchLatencyMs: 1000
+  # More than the interval of backup.schedule. This alert needs kube-state-metrics, and fires without it.
+  backupAgeHours: 36
   # A little below QueryNode:GrowingBytesMax, which is a fifth of a query node's memory limit by default, up to 2 GiB.
   growingBytes: 700MiB
   # The working set includes mapped files, so it can approach the memory limit without harm. 0 omits the alert.

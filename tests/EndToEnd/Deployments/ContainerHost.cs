@@ -67,13 +67,18 @@ internal sealed partial class ContainerHost : IAsyncDisposable
         var coordinators = _running.Keys.Where(c => c.Is("coordinator")).ToList();
         var states = await Task.WhenAll(coordinators.Select(async c => (await ExecAsync(c, c.Probes[^1])).Output.Trim()));
         Assert.Single(states, state => state.StartsWith("standby", StringComparison.Ordinal));
-        _running.Remove(coordinators[Array.IndexOf(states, "OK")], out var active);
-        await active!.DisposeAsync();
+        await KillAsync(coordinators[Array.IndexOf(states, "OK")]);
 
         var next = 0;
         await BackgroundProcess.WaitAsync(_running.Values, async () =>
             (await ledger.InsertAsync(writer, first: next += 50, rows: 50) ? 0 : 1, "expected an insert to succeed after the failover"));
         await ledger.AssertByQueryAsync(reader);
+    }
+
+    public async Task KillAsync(Container container)
+    {
+        Assert.True(_running.Remove(container, out var process));
+        await process.DisposeAsync();
     }
 
     public async ValueTask DisposeAsync()

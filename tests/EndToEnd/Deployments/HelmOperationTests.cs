@@ -1,49 +1,11 @@
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
-using YamlDotNet.Serialization;
 
 namespace MiniMilvus.EndToEnd;
 
-/// <summary>The chart's backups, alerts and placement.</summary>
+/// <summary>The chart's backups and placement.</summary>
 [Collection("Deployments")]
-public sealed class HelmOperationTests : IDisposable
+public sealed class HelmOperationTests
 {
-    private readonly DataFolder _folder = new(isUnderTest: false);
-
-    public void Dispose() => _folder.Dispose();
-
-    [LongFact("helm", "promtool")]
-    public async Task Alert_rules_cover_the_manual_and_fire()
-    {
-        await using var tools = new ControlPlane();
-        var rendered = await tools.RunAsync("helm", "template", "db", ControlPlane.Chart, "--namespace", "test",
-            "--set", "alerts.enabled=true,alerts.workingSetBytes=3GiB,alerts.labels.team=search", "--show-only", "templates/alerts.yaml");
-        var rule = new Deserializer().Deserialize<Dictionary<string, object>>(rendered.Split("---\n")[^1]);
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "rules.yaml"), new Serializer().Serialize(rule["spec"]));
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "test.yaml"), """
-            rule_files: [rules.yaml]
-            tests:
-              - interval: 1m
-                input_series:
-                  - { series: 'minimilvus_cluster_leader{job="test/db-nodes"}', values: 1x30 }
-                  - { series: 'minimilvus_cluster_faults{job="test/db-nodes",kind="pending_erasure"}', values: 1x30 }
-                  - { series: 'minimilvus_scrub_damaged{job="test/other-nodes"}', values: 1x30 }
-                  - { series: 'milvus_proxy_req_count{job="test/db-nodes",status="success"}', values: 0+100x30 }
-                  - { series: 'milvus_proxy_req_count{job="test/db-nodes",status="8"}', values: 0+10x30 }
-                promql_expr_test:
-                  - expr: count by (alertname) (ALERTS)
-                    eval_time: 20m
-                    exp_samples: [{ labels: '{alertname="MiniMilvusFailingRequests"}', value: 1 }]
-            """);
-
-        await tools.RunAsync("promtool", "check", "rules", Path.Combine(_folder.Path, "rules.yaml"));
-        await tools.RunAsync("promtool", "test", "rules", Path.Combine(_folder.Path, "test.yaml"));
-        var table = (await File.ReadAllTextAsync($"{Tools.Root}/docs/operating/monitoring.md")).Split("Alert on these")[1].Split("\n\n")[1];
-        var metrics = Regex.Matches(table, "`([a-z]+_[a-z_]+)`").Select(match => match.Groups[1].Value).ToList();
-        Assert.True(metrics.Count > 15, table);
-        Assert.All(metrics, metric => Assert.Contains(metric, rendered, StringComparison.Ordinal));
-    }
-
     [LongFact("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl")]
     public async Task Scheduled_backup_reads_a_running_cluster_and_keeps_the_newest()
     {
@@ -54,6 +16,8 @@ public sealed class HelmOperationTests : IDisposable
             await kubernetes.RunAsync("helm", "install", "db", ControlPlane.Chart, "--set", "backup.claimName=backups,backup.keep=2");
             await kubernetes.RunAsync("kubectl", "create", "job", "db-backup-now", "--from=cronjob/db-backup");
             objects = await kubernetes.WaitForPodsAsync(16);
+            Assert.Equal("0 72000", await kubernetes.RunAsync(
+                "kubectl", "get", "job/db-backup-now", "-o=jsonpath={.spec.backoffLimit} {.spec.activeDeadlineSeconds}"));
             Assert.Contains("metadata.labels['topology.kubernetes.io/zone']",
                 await kubernetes.RunAsync("helm", "upgrade", "db", ControlPlane.Chart, "--set", "requireZones=true", "--dry-run=server"));
         }

@@ -28,6 +28,40 @@ spec:
           for: 2m
           labels: { severity: critical }
           annotations: { summary: "No coordinator reports that it leads, so faults and broken links are not reported either." }
+        {{- /* Prometheus sees a dead process even without a leader. The leader also sees one that runs but has left the cluster. */}}
+        {{- $needed := dict "proxy" 1 "streamingnode" 1 "querynode" 1 "datanode" 1 "logstore" (int $.Values.logStore.replicas) }}
+        {{- range $role, $count := $needed }}
+        {{- if $count }}
+        - alert: {{ eq $role "logstore" | ternary "MiniMilvusLogStoreDown" "MiniMilvusRoleWithoutNode" }}
+          expr: |
+            (sum(up{ {{- $job }}, container="{{ $role }}"}) or vector(0)) < {{ $count }}
+            {{- if ne $role "proxy" }}
+              or (sum(minimilvus_cluster_node_up{ {{- $job }}, role="{{ $role }}"}) or vector(0)) < {{ $count }}
+                and on () minimilvus_cluster_leader{ {{- $job }}} == 1
+            {{- end }}
+          {{- if eq $role "logstore" }}
+          for: 5m
+          labels: { severity: critical }
+          annotations: { summary: "Fewer than {{ $count }} log stores are up. Appends fail without a majority of a segment's replicas." }
+          {{- else }}
+          for: 2m
+          labels: { severity: critical, role: {{ $role }} }
+          annotations: { summary: "No {{ $role }} is up." }
+          {{- end }}
+        {{- end }}
+        {{- end }}
+        {{- if ($.Values.backup).claimName }}
+        {{- $cronJob := printf "namespace=\"%s\", cronjob=\"%s-backup\"" $.Release.Namespace $.Release.Name }}
+        {{- $hours := .backupAgeHours | default 36 | int }}
+        - alert: MiniMilvusBackupTooOld
+          expr: |
+            absent(time() - (
+              max(kube_cronjob_status_last_successful_time{ {{- $cronJob }}})
+                or max(kube_cronjob_created{ {{- $cronJob }}})) < {{ mul $hours 3600 }})
+          for: 15m
+          labels: { severity: critical }
+          annotations: { summary: "No complete backup in {{ $hours }} hours, or kube-state-metrics does not report the CronJob." }
+        {{- end }}
         {{- range $kind, $metric := dict "Disk" "minimilvus_woodpecker_disk" "Memory" "minimilvus_woodpecker_memory" "Backlog" "milvus_streamingnode_wal_backlog" }}
         - alert: MiniMilvus{{ $kind }}Pressure
           expr: {{ $metric }}_pressure{ {{- $job }}} > 0
@@ -35,25 +69,27 @@ spec:
           labels: { severity: warning }
           annotations: { summary: "Appends are delayed, and at 1 they are rejected." }
         {{- end }}
+        {{- if not $.Values.logStore.replicas }}
         - alert: MiniMilvusFlushBudgetSpent
           expr: minimilvus_woodpecker_flush_budget{ {{- $job }}} < 10
           for: 30m
           labels: { severity: info }
           annotations: { summary: "Small writes to the bucket wait for the flush interval." }
+        {{- end }}
         - alert: MiniMilvusBrokenLink
           expr: minimilvus_cluster_broken_links{ {{- $job }}} > 0
           for: 2m
           labels: { severity: warning }
           annotations: { summary: "A process cannot reach another, or a store. Run minimilvus doctor." }
         - alert: MiniMilvusLastingFault
-          expr: minimilvus_cluster_faults{ {{- $job }}, kind!="pending_erasure"} > 0
+          expr: minimilvus_cluster_faults{ {{- $job }}, kind!~"pending_erasure|damaged_file"} > 0
           for: 2m
           labels: { severity: critical }
           annotations: { summary: "A lasting fault affects a collection. Run minimilvus doctor." }
         - alert: MiniMilvusDamagedFiles
-          expr: minimilvus_scrub_damaged{ {{- $job }}} > 0
+          expr: minimilvus_cluster_faults{ {{- $job }}, kind="damaged_file"} > 0 or minimilvus_scrub_damaged{ {{- $job }}} > 0
           labels: { severity: critical }
-          annotations: { summary: "The scrub has found damage. Run minimilvus verify." }
+          annotations: { summary: "A file is damaged. Run minimilvus verify: without Scrub:Remote, only files in use are checked." }
         - alert: MiniMilvusFailingRequests
           expr: |
             sum(rate(milvus_proxy_req_count{ {{- $job }}, status!~"success|cancelled"}[5m]))
@@ -69,7 +105,7 @@ spec:
           labels: { severity: warning }
           annotations: { summary: "Reads are slow. If minimilvus_querynode_rows_waiting_for_graph is rising, ingest is outpacing indexing." }
         - alert: MiniMilvusLowRecall
-          expr: minimilvus_querynode_recall{ {{- $job }}} < 0.9 and minimilvus_querynode_recall_samples >= 5
+          expr: minimilvus_querynode_recall{ {{- $job }}} < 0.9 and minimilvus_querynode_recall_samples{ {{- $job }}} >= 5
           for: 30m
           labels: { severity: warning }
           annotations: { summary: "Sampled searches miss more than a tenth of the nearest rows." }

@@ -10,7 +10,10 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      backoffLimit: 1
+      # A second attempt would only repeat an incomplete backup.
+      backoffLimit: 0
+      # A job that hangs would block all later ones.
+      activeDeadlineSeconds: {{ .deadlineHours | default 20 | int | mul 3600 }}
       template:
         metadata:
           # These labels also admit the pod through the network policy.
@@ -32,14 +35,9 @@ spec:
                 - sh
                 - -c
                 - |
-                  cd "$MINIMILVUS_ROOT/backups" || exit
-                  rm -rf unfinished
-                  "${MINIMILVUS_APP:-/app}/minimilvus" backup --all --to unfinished
-                  status=$?
-                  # A backup that lacks a damaged collection is kept, but the job fails and deletes no older one.
-                  [ ! -e unfinished/objects/catalog.json ] || mv -T unfinished "backup-$(date -u +%Y%m%dT%H%M%SZ)" || exit
-                  [ $status = 0 ] || exit $status
-                  ls -d backup-*Z | head -n -{{ .keep | default 7 | int }} | xargs rm -rf
+                  {{- $.Files.Get "files/backup.sh" | trim | nindent 18 }}
+                - backup.sh
+                - {{ .keep | default 7 | int | quote }}
               env: {{- include "minimilvus.env" (dict "root" $ "role" "backup" "values" .) | trim | nindent 16 }}
               resources: {{ toJson (.resources | default dict) }}
               {{- include "minimilvus.containerSecurity" $ | nindent 14 }}
