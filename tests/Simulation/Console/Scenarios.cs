@@ -1,4 +1,5 @@
 using MiniMilvus.Host;
+using MiniMilvus.Simulation.Rot;
 using MiniMilvus.Simulation.Workload;
 using MiniMilvus.Simulation.World;
 
@@ -32,6 +33,7 @@ internal static class Scenarios
         ["restores"] = new(RestoreRun.Run, From(2, RestoredServer.Served, RestoredServer.Rejected, RestoredServer.Repaired,
             RestoredServer.ImportLost, RestoredServer.CollectionLost)),
         ["damage"] = new(DamageRun.Run, From(6, DamageRun.Reported)),
+        ["rot"] = new(RotRun.Run, RotRun.Required),
         ["memory"] = new(MemoryRun.Run, _ => [Happened.ColdRead, Happened.Compacted]),
         ["consistency"] = new(ConsistencyRun.Run),
         ["updates"] = new(PartialUpsertRun.Run),

@@ -29,6 +29,7 @@ internal sealed class Happened : IDisposable
     public const string ShardClosed = "an idle shard was closed";
     public const string ReadAtCut = "a Strong read did not wait for a pending write";
     public const string FilteredRead = "a filtered read was answered";
+    public const string LogCompactionFailed = "the compaction of a log segment failed";
 
     public const string ImportBegunAnew = "an import that was interrupted was begun anew";
     public const string ImportFailed = "an import failed";
@@ -64,6 +65,7 @@ internal sealed class Happened : IDisposable
         ["minimilvus_querynode_closed_shards"] = ShardClosed,
         ["woodpecker_reader_demotions"] = "a reader fell behind the tail of its writer and went to the segments",
         ["woodpecker_compaction_segments"] = "a log segment was sealed",
+        ["woodpecker_compaction_failures"] = LogCompactionFailed,
         ["woodpecker_compaction_swept_segments"] = "a sealed log segment's small blocks were deleted",
     };
 

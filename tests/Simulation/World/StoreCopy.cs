@@ -21,22 +21,31 @@ internal sealed class StoreCopy(IEnumerable<KeyValuePair<string, byte[]>> files)
             copy[found.Key] = (await world.Objects.GetAsync(found.Key, default)).ToArray();
         }
 
-        var (disk, folders) = (world.Mount(), new Queue<string>(["meta", "logs", "objects"]));
-        while (world.Options.Deployment == Deployment.Folder && folders.TryDequeue(out var folder))
+        return world.Options.Deployment == Deployment.Folder
+            ? new([.. copy, .. await TakeAsync(world.Mount(), "meta", "logs", "objects")])
+            : copy;
+    }
+
+    public static async Task<StoreCopy> TakeAsync(IDisk disk, params string[] roots)
+    {
+        var (copy, folders) = (new StoreCopy([]), new Queue<string>(roots));
+        while (folders.TryDequeue(out var folder))
         {
-            foreach (var name in await disk.ListFilesAsync(folder, default))
+            foreach (var path in (await disk.ListFilesAsync(folder, default)).Select(name => PathOf(folder, name)))
             {
-                await using var file = await disk.OpenAsync($"{folder}/{name}", DiskOpenMode.Read, default);
-                await file.ReadAtAsync(0, copy[$"{folder}/{name}"] = new byte[file.Length], default);
+                await using var file = await disk.OpenAsync(path, DiskOpenMode.Read, default);
+                await file.ReadAtAsync(0, copy[path] = new byte[file.Length], default);
             }
 
             foreach (var name in (await disk.ListFoldersAsync(folder, default)).Where(name => name != ".staging"))
             {
-                folders.Enqueue($"{folder}/{name}");
+                folders.Enqueue(PathOf(folder, name));
             }
         }
 
         return copy;
+
+        static string PathOf(string folder, string name) => $"{folder}/{name}".TrimStart('/');
     }
 
     public bool Matches(StoreCopy other) => Keys.SequenceEqual(other.Keys) && this.All(file => file.Value.SequenceEqual(other[file.Key]));
@@ -52,11 +61,13 @@ internal sealed class StoreCopy(IEnumerable<KeyValuePair<string, byte[]>> files)
 
         foreach (var (path, bytes) in this)
         {
-            await (disk is null ? world.Objects.PutAsync(path, new(bytes), PutCondition.Always, default).AsTask() : PutAsync(disk, path));
+            await (disk is null
+                ? world.Objects.PutAsync(path, new(bytes), PutCondition.Always, default).AsTask()
+                : PutAsync(disk, path, bytes));
         }
     }
 
-    private async Task PutAsync(IDisk disk, string path)
+    public static async Task PutAsync(IDisk disk, string path, byte[] bytes)
     {
         var parts = path.Split('/');
         for (var depth = 1; depth < parts.Length; depth++)
@@ -65,8 +76,9 @@ internal sealed class StoreCopy(IEnumerable<KeyValuePair<string, byte[]>> files)
             await disk.FlushDirectoryAsync(string.Join('/', parts[..(depth - 1)]), default);
         }
 
-        await using var file = await disk.OpenAsync(path, DiskOpenMode.CreateNew, default);
-        await file.WriteAtAsync(0, this[path], default);
+        await using var file = await disk.OpenAsync(path, DiskOpenMode.OpenOrCreate, default);
+        await file.SetLengthAsync(bytes.Length, default);
+        await file.WriteAtAsync(0, bytes, default);
         await file.FlushAsync(default);
         await disk.FlushDirectoryAsync(string.Join('/', parts[..^1]), default);
     }

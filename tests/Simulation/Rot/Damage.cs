@@ -1,0 +1,208 @@
+using System.Buffers.Binary;
+using System.Text.RegularExpressions;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Segments;
+using MiniMilvus.Storage.Objects;
+using MiniMilvus.Woodpecker.Blocks;
+using MiniMilvus.Woodpecker.Inspection;
+using MiniMilvus.Woodpecker.Metadata;
+
+namespace MiniMilvus.Simulation.Rot;
+
+/// <summary>One injury to a <see cref="StorageImage"/>.</summary>
+/// <param name="Kind">Kinds are drawn with equal chances, however few places a kind has.</param>
+/// <param name="Files">The new contents. Null means that the file is lost.</param>
+internal sealed record Damage(string Kind, string Place, List<(string Path, byte[]? Bytes)> Files)
+{
+    public const string BeyondEnd = "a block beyond a recorded end", OldMetadata = "old metadata";
+
+    public string? Log { get; init; }
+
+    public CollectionId? Collection { get; init; }
+
+    public bool IsOfMetadata { get; init; }
+
+    public bool IsOnLogStores => Files[0].Path.StartsWith("logstore", StringComparison.Ordinal);
+
+    public bool IsLoss => Files[0].Bytes is null;
+
+    /// <summary>The first damaged tick, if no later block confirms it and no other replica holds it (W16).</summary>
+    public Timestamp? UnconfirmedFrom { get; init; }
+
+    public bool Touches(CollectionRecord collection) =>
+        IsOfMetadata || Collection == collection.Id || collection.Channels.Any(shard => shard.PChannel.Name == Log);
+
+    public override string ToString() => $"{Kind} ({Place})";
+
+    /// <summary>Lists the possible damage. Each entry is evaluated only if it is chosen.</summary>
+    /// <param name="earlier">Provides the old metadata.</param>
+    public static ILookup<string, Func<Damage>> FindAll(StorageImage image, StorageImage? earlier, Random random) =>
+        new Finder(image, random).FindAll(earlier).ToLookup(found => found.Kind, found => found.Make);
+
+    private sealed record Block(int Offset, int PayloadBytes, bool IsFooter, LogPosition First, LogPosition Confirmed);
+
+    private sealed class Finder(StorageImage image, Random random)
+    {
+        private static readonly Regex s_logFile = new(@"^(?<store>logstore-\d/)?(?<path>logs/(?<log>[^/]+)/(?<segment>\d{8})(\.wal|/.+))$");
+
+        private readonly List<(string Kind, Func<Damage> Make)> _found = [];
+
+        public List<(string Kind, Func<Damage> Make)> FindAll(StorageImage? earlier)
+        {
+            var named = ObjectCheck.Named(image.Metadata);
+            foreach (var path in image.Files.Keys.Where(path => !path.StartsWith(StorageImage.Etcd, StringComparison.Ordinal)))
+            {
+                if (!s_logFile.IsMatch(path))
+                {
+                    AddFile(path, named);
+                }
+            }
+
+            foreach (var segment in image.Files.Keys.Select(path => s_logFile.Match(path)).Where(match => match.Success)
+                .GroupBy(match => (Log: match.Groups["log"].Value, Number: long.Parse(match.Groups["segment"].Value))))
+            {
+                var files = segment.GroupBy(match => match.Groups["path"].Value, match => match.Value);
+                AddSegment(segment.Key.Log, segment.Key.Number, [.. files]);
+            }
+
+            foreach (var store in image.Files.Keys.GroupBy(path => path.Split('/')[0]).Where(files => files.Key.StartsWith("logstore")))
+            {
+                Add(new("a lost log store", store.Key, [.. store.Select(path => (path, (byte[]?)null))]));
+            }
+
+            if (earlier is not null)
+            {
+                var paths = image.Files.Keys.Union(earlier.Files.Keys).Where(path => path.Split('/')[0] is "meta" or "etcd");
+                Add(new(OldMetadata, $"of {earlier.TakenAt}", [.. paths.Select(path => (path, earlier.Files.GetValueOrDefault(path)))])
+                {
+                    IsOfMetadata = true,
+                });
+            }
+
+            return _found;
+        }
+
+        private void AddFile(string path, HashSet<string> named)
+        {
+            var key = path.StartsWith("objects/", StringComparison.Ordinal) ? path["objects/".Length..] : path;
+            var owner = ObjectPaths.ParseCollection(key);
+            var kind = key.Split('/')[0] switch
+            {
+                "meta" => "a metadata file",
+                "deployment.json" or "progress" => "a mark of the metadata",
+                _ when owner is null || !named.Contains(ObjectPaths.ManifestOf(key)) => "an auxiliary file",
+                "deletes" => "a delete file",
+                _ => key.Contains("/index/") ? "an index file" : "a segment file",
+            };
+            var damage = new Damage(kind, "", []) { Collection = owner, IsOfMetadata = kind.Contains("metadata") };
+            var used = image.Files[path].AsSpan().LastIndexOfAnyExcept((byte)0) + 1; // Journals are preallocated.
+            _found.Add((kind, () => used == 0 || random.Next(3) == 0 ? Lose(damage, [path]) : Flip(damage, [path], 0, used)));
+        }
+
+        /// <param name="files">Each file or object of the segment, with the paths of its replicas.</param>
+        private void AddSegment(string log, long number, List<IGrouping<string, string>> files)
+        {
+            var records = LogRecords.Of(log, image.Metadata);
+            var (record, truncated) = (records.Segments.GetValueOrDefault(number), records.Log!.TruncatedUntil);
+            var blocks = files.ToDictionary(file => file.Key, file => BlocksOf(file.MaxBy(path => BlocksOf(path).Count)!));
+            var confirmed = blocks.Values.SelectMany(all => all).Select(block => block.Confirmed).DefaultIfEmpty().Max();
+            var isOpen = record?.State == LogSegmentState.Active;
+            foreach (var file in files)
+            {
+                var isReplicated = file.First() != file.Key;
+                var where = file.Key.Contains("/sealed-") ? "a sealed copy" : "a log";
+                var whole = new Damage("", "", []) { Log = log };
+                if (blocks[file.Key] is [] || file.Key.EndsWith(".wal", StringComparison.Ordinal))
+                {
+                    AddEach($"the header or index of {where}", whole, 0, null, (damage, paths) => Flip(damage, paths, 0, 64));
+                }
+
+                var first = blocks[file.Key].FirstOrDefault();
+                var isTail = isOpen && first is { IsFooter: false } && (first.First >= confirmed || first.Offset > 0);
+                AddEach($"a lost file of {where}", whole, 0, isTail ? first : null, Lose);
+                foreach (var block in blocks[file.Key])
+                {
+                    var isLast = isOpen && !block.IsFooter && block.First >= confirmed;
+                    var (kind, skipsHeader) = block switch
+                    {
+                        _ when !isOpen && block.First >= record?.End && (block.First > record.End || !block.IsFooter) => (BeyondEnd, false),
+                        { IsFooter: true } => ("a footer", false),
+                        _ when isLast => ("a last block", false),
+                        _ when block.First.Segment < truncated.Segment => ("a block of a truncated segment", false),
+                        _ when block.First < truncated => ($"a truncated block of {where}", true),
+                        _ => ($"a block of {where}", true),
+                    };
+                    var (end, tail) = (block.Offset + BlockHeader.Bytes + block.PayloadBytes, isLast ? block : null);
+                    var start = skipsHeader ? block.Offset + BlockHeader.Bytes : block.Offset;
+                    AddEach(kind, whole, end, tail, (damage, paths) => Flip(damage, paths, start, end));
+                    if (skipsHeader)
+                    {
+                        AddEach($"the header of {kind}", whole, end, tail, (damage, paths) => Flip(damage, paths, block.Offset, start));
+                    }
+                }
+
+                void AddEach(string kind, Damage damage, int bytesMin, Block? tail, Func<Damage, List<string>, Damage> make)
+                {
+                    var holders = file.Where(path => image.Files[path].Length >= Math.Max(bytesMin, 1)).ToList();
+                    var all = damage with { Kind = isReplicated ? $"{kind}, on all replicas" : kind };
+                    if (holders.Count > 0)
+                    {
+                        _found.Add((all.Kind, () => make(all with { UnconfirmedFrom = TickOf(tail) }, holders)));
+                    }
+
+                    foreach (var one in isReplicated ? holders : [])
+                    {
+                        var single = damage with { Kind = $"{kind}, on one replica", Log = null };
+                        _found.Add((single.Kind, () => make(single, [one])));
+                    }
+                }
+
+                Timestamp? TickOf(Block? block)
+                {
+                    if (block is null)
+                    {
+                        return null;
+                    }
+
+                    var payload = image.Files[file.MaxBy(path => BlocksOf(path).Count)!].AsMemory(block.Offset + BlockHeader.Bytes);
+                    var entry = payload.Slice(BlockHeader.EntryPrefixBytes, BinaryPrimitives.ReadInt32LittleEndian(payload.Span));
+                    return MessageCodec.Decode(entry, block.First).TimeTick;
+                }
+            }
+        }
+
+        /// <summary>Walks the headers as docs/formats/log-block.md describes them.</summary>
+        private List<Block> BlocksOf(string path)
+        {
+            var (bytes, blocks) = (image.Files[path], new List<Block>());
+            var offset = path.EndsWith(".wal", StringComparison.Ordinal) ? 64 : 0;
+            while (offset + BlockHeader.Bytes <= bytes.Length && bytes.AsSpan(offset).StartsWith(BlockHeader.Magic)
+                && BitConverter.ToInt32(bytes, offset + 8) is >= 0 and var size
+                && offset + BlockHeader.Bytes + (long)size <= bytes.Length)
+            {
+                blocks.Add(new(offset, size, bytes[offset + 5] == (byte)BlockType.Footer, Position(24), Position(40)));
+                offset += BlockHeader.Bytes + size;
+            }
+
+            return blocks;
+
+            LogPosition Position(int at) => new(BitConverter.ToInt64(bytes, offset + at), BitConverter.ToInt64(bytes, offset + at + 8));
+        }
+
+        private void Add(Damage damage) => _found.Add((damage.Kind, () => damage));
+
+        private static Damage Lose(Damage damage, List<string> paths) =>
+            damage with { Place = $"lost {string.Join(", ", paths)}", Files = paths.ConvertAll(path => (path, (byte[]?)null)) };
+
+        private Damage Flip(Damage damage, List<string> paths, int from, int until)
+        {
+            var (offset, bit) = (random.Next(from, Math.Min(until, paths.Min(path => image.Files[path].Length))), random.Next(8));
+            var files = paths.ConvertAll(path => (Path: path, Bytes: (byte[]?)[.. image.Files[path]]));
+            files.ForEach(file => file.Bytes![offset] ^= (byte)(1 << bit));
+            return damage with { Place = $"bit {bit} at offset {offset} of {string.Join(", ", paths)}", Files = files };
+        }
+    }
+}

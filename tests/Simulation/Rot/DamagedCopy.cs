@@ -1,0 +1,231 @@
+using MiniMilvus.Simulation.World;
+using MiniMilvus.Storage.Catalog;
+using Rows = System.Collections.Generic.Dictionary<string, System.Collections.Generic.Dictionary<long, long>>;
+
+namespace MiniMilvus.Simulation.Rot;
+
+/// <summary>A stopped deployment, and the rows that it holds.</summary>
+/// <param name="Repaired">The damage of an earlier round. Its bytes can still be there, beyond a cut.</param>
+internal sealed record Original(StorageImage Image, RowHistory History, SimOptions Options, Damage? Repaired = null);
+
+/// <summary>
+/// A world on a damaged copy. A server is the judge: <c>verify</c>, the repairs and a backup must agree with what it can serve (D9).
+/// </summary>
+internal sealed class DamagedCopy
+{
+    public const string Tolerated = "a server tolerated damage", Rejected = "damage kept a server from working";
+    public const string TornTail = "damage passed as a torn tail", PartialBackup = "a backup saved the undamaged collections";
+    public const string RowsLost = "a repair lost announced rows";
+
+    private const string Verifies = "D9 verify passes only if a server works", Silent = "D9 a server never hides a loss";
+    private const string Advises = "D9 a destructive repair is the last resort", Repairs = "D9 a repair loses only what it announces";
+    private const string Recovers = "D9 the advised repairs restore the service", Saves = "D9 a backup saves what a server can read";
+
+    private readonly Original _original;
+    private readonly Damage _damage;
+    private readonly bool _restartsStores;
+    private readonly SimWorld _world;
+    private readonly RowHistory _history;
+    private readonly RotServer _server;
+    private readonly RotOperator _operator;
+
+    /// <param name="restartsStores">Whether the log stores start on the damage, rather than suffer it while they run.</param>
+    public DamagedCopy(int seed, Original original, Damage damage, bool restartsStores)
+    {
+        (_original, _damage, _restartsStores, _history) = (original, damage, restartsStores, original.History.Copy());
+        _world = new(seed, original.Options with { Seams = _history }) { IsDamaged = true, WhileDown = _ => Task.CompletedTask };
+        (_server, _operator) = (new(_world, _history), new(_world));
+    }
+
+    /// <summary>What a server returned before any repair.</summary>
+    public Rows Served { get; private set; } = [];
+
+    public bool NeedsRepair { get; private set; }
+
+    /// <summary>The storage after a repair of the log, before and after a server has used it.</summary>
+    public List<Original> Repaired { get; } = [];
+
+    public static string RepairedBy(string repair) => $"damage was repaired by `repair {repair}`";
+
+    /// <summary>Runs the commands that only read, and then a server.</summary>
+    /// <param name="repairs">Whether to repair afterwards, as an operator does who has tried the server first.</param>
+    public SeedReport Examine(bool repairs) => Play(async verified =>
+    {
+        var (backup, saved) = await _operator.BackupAsync();
+        var plans = new List<string>();
+        foreach (var repair in (string[])[RotOperator.Metadata, RotOperator.Log, RotOperator.Cut, RotOperator.Segments])
+        {
+            plans.AddRange((await _operator.RepairAsync(repair, accepts: false)).Lines);
+        }
+
+        var expected = _history.Copy();
+        await _server.StartAsync();
+        Served = await _server.ReadAsync();
+        Served.ToList().ForEach(rows => Require(Silent, _history.FindUnannounced(rows.Key, rows.Value)));
+        var isWhole = Served.Count == expected.Rows.Count && Served.All(c => c.Value.ToHashSet().SetEquals(expected.Rows[c.Key]));
+        var works = await UseAsync(Served);
+        Happened.Shared.Add(!works ? Rejected : isWhole ? Tolerated : TornTail);
+        Require(Verifies, verified.Code == 0 && !works ? $"{_server.Failure}; verify: {verified}" : null);
+        Require(Advises, works && isWhole ? plans.Find(RowHistory.IsDestructive) : null);
+
+        CheckBackup(backup, saved, expected, works);
+        NeedsRepair = !works || verified.Says("`minimilvus repair");
+        if (NeedsRepair && repairs)
+        {
+            await _server.StopAsync(kills: _world.Random.Next(2) == 0);
+            await RepairAsync(await _operator.VerifyAsync(), Served);
+        }
+    });
+
+    /// <summary>Repairs before any server has seen the damage.</summary>
+    /// <param name="served">What a server returned on another copy.</param>
+    public SeedReport Repair(Rows served) => Play(verified => RepairAsync(verified, served));
+
+    private SeedReport Play(Func<Printed, Task> story) => _world.Play(async () =>
+    {
+        _world.Log.Add($"DAMAGE {_damage}");
+        var isEarly = _restartsStores && _damage.IsOnLogStores;
+        var lost = _damage.Files.Where(file => isEarly && file.Bytes is null).Select(file => file.Path);
+        await _original.Image.RestoreAsync(_world, new(_original.Image.Files.ExceptBy(lost, file => file.Key)));
+        await StorageImage.WriteAsync(_world, _damage.Files.Where(file => isEarly && file.Bytes is not null));
+        await _server.StartLogStoresAsync();
+        await (_damage.IsOnLogStores && !isEarly ? _operator.VerifyAsync() : Task.CompletedTask); // The stores open their replicas.
+        await StorageImage.WriteAsync(_world, isEarly ? [] : _damage.Files);
+        var verified = await _operator.VerifyAsync();
+
+        // An unconfirmed end of a log that is lost leaves no trace. On a disk that recovers, a damaged one looks like a torn write (W16).
+        var isTorn = _world.Options.Deployment == Deployment.Folder ? !verified.Says(" 0 torn tails") : isEarly;
+        if (_damage.UnconfirmedFrom is { } first && (_damage.IsLoss || isTorn))
+        {
+            _history.AllowLoss(change => change.Log == _damage.Log && change.Tick >= first);
+        }
+
+        await story(verified);
+        _world.Nodes.FindAll(node => node.Host is not null).ForEach(node => node.Kill());
+    }, isSupervised: false);
+
+    private void CheckBackup(Printed backup, Rows saved, RowHistory expected, bool serverWorks)
+    {
+        var isComplete = backup.Code == 0;
+        var missing = CatalogSnapshot.Of(_original.Image.Metadata).Collections.Values
+            .Where(c => !saved.ContainsKey(c.Name) && (isComplete || !(_damage.Touches(c) || _original.Repaired?.Touches(c) == true)));
+        Require(Saves, missing.Any() ? $"the backup lacks {string.Join(", ", missing.Select(c => c.Name))}; {backup}" : null);
+        Require(Saves, serverWorks && !isComplete ? $"a server works, but the backup is incomplete; {backup}" : null);
+        Require(Saves, isComplete && _damage.IsOfMetadata && Served.Count == 0 ? "the backup of rejected metadata is complete" : null);
+        foreach (var (name, rows) in _damage.IsOfMetadata && !isComplete ? [] : saved)
+        {
+            Require(Saves, expected.FindUnannounced(name, rows));
+        }
+
+        Count(PartialBackup, !isComplete && saved.Count > 0);
+    }
+
+    /// <summary>Returns whether a server that has returned these rows has all collections, and accepts and flushes writes.</summary>
+    private async Task<bool> UseAsync(Rows served)
+    {
+        if (served.Count < _history.Rows.Count)
+        {
+            return false;
+        }
+
+        _history.Settle(served);
+        if (!await _server.WriteAsync(requests: 0) || !await _server.FlushAsync(served.Keys) || !await _server.WriteAsync(requests: 2))
+        {
+            return false;
+        }
+
+        var again = await _server.ReadAsync();
+        again.ToList().ForEach(rows => Require(Silent, _history.FindUnannounced(rows.Key, rows.Value)));
+        return again.Count == served.Count;
+    }
+
+    private async Task RepairAsync(Printed verified, Rows servable)
+    {
+        var (applied, announced) = (new List<string>(), new List<string>());
+        for (var pass = 0; pass < 3 && verified.Says("`minimilvus repair"); pass++)
+        {
+            var count = applied.Count;
+            foreach (var repair in (string[])[RotOperator.Metadata, RotOperator.Log, RotOperator.Segments])
+            {
+                // The others reject metadata that needs a repair.
+                if (verified.Says($"`minimilvus repair {repair}`") && !applied.Contains(repair) && await ApplyAsync(repair))
+                {
+                    break;
+                }
+            }
+
+            verified = applied.Count > count ? await _operator.VerifyAsync() : verified;
+        }
+
+        if (_damage.IsOfMetadata && !applied.Contains(RotOperator.Metadata) && servable.Count == 0 && verified.Code != 0)
+        {
+            Happened.Shared.Add("damaged metadata had no repair"); // The manual's remedy is a copy or a backup.
+            return;
+        }
+
+        var repairsLog = applied.Contains(RotOperator.Log) || applied.Contains(RotOperator.Cut);
+        Require(Recovers, repairsLog && verified.Says("`minimilvus repair log`") ? $"verify advises the repair again; {verified}" : null);
+        await ServeRepairedAsync(servable, announced, repairsLog, $"after [{string.Join(", ", applied)}], verify: {verified}");
+        applied.ForEach(repair => Happened.Shared.Add(RepairedBy(repair)));
+
+        async Task<bool> ApplyAsync(string repair)
+        {
+            var plan = await _operator.RepairAsync(repair, accepts: false);
+            var isDone = plan.Code == 1 && (await _operator.RepairAsync(repair, accepts: true)).Code == 0;
+            applied.AddRange(isDone ? [repair] : []);
+            announced.AddRange(isDone ? plan.Lines : []);
+            return isDone || (plan.Says("add --cut") && await ApplyAsync(RotOperator.Cut));
+        }
+    }
+
+    private async Task ServeRepairedAsync(Rows servable, List<string> announced, bool repairsLog, string context)
+    {
+        announced.ForEach(_history.Announce);
+        var (image, failures) = (repairsLog ? await StorageImage.TakeAsync(_world) : null, CompactionFailures());
+        await _server.StartAsync();
+        var served = await _server.ReadAsync();
+        foreach (var name in RotServer.Collections.Where(name => announced.Exists(line => line.StartsWith($"LOST collection '{name}'"))))
+        {
+            _ = (_history.Ids.Remove(name), _history.Rows.Remove(name));
+        }
+
+        var said = string.Join(" | ", announced);
+        foreach (var (name, rows) in served)
+        {
+            var gone = servable.GetValueOrDefault(name, []).Except(rows).Where(row => _history.Rows[name].Contains(row)).ToList();
+            Require(Repairs, _history.FindUnannounced(name, rows) is { } wrong ? $"{wrong}; announced: {said}" : null);
+            Require(Repairs, gone.Count > 0 ? $"{gone.Count} rows of {name} were served before; announced: {said}" : null);
+            Count(RowsLost, _history.Rows[name].Except(rows).Any());
+        }
+
+        _history.Settle(served);
+        var unused = _history.Copy();
+        var works = await UseAsync(served);
+        Require(Recovers, works ? null : $"{_server.Failure}; {context}");
+        if (image is not null && works)
+        {
+            Require(Recovers, CompactionFailures() > failures && _original.Repaired is null ? "log compaction fails" : null);
+            await _server.StopAsync(kills: true);
+            Repaired.Add(new(image, unused, _original.Options, _damage));
+            Repaired.Add(new(await StorageImage.TakeAsync(_world), _history, _original.Options, _damage));
+        }
+
+        static long CompactionFailures() => Happened.Shared.Counts.GetValueOrDefault(Happened.LogCompactionFailed);
+    }
+
+    private static void Count(string what, bool hasHappened)
+    {
+        if (hasHappened)
+        {
+            Happened.Shared.Add(what);
+        }
+    }
+
+    private void Require(string rule, string? violation)
+    {
+        if (violation is not null)
+        {
+            _world.Violations.Add(rule, $"{_damage}{(_damage.IsOnLogStores && _restartsStores ? ", restarted" : "")}: {violation}");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using MiniMilvus.Simulation.World;
+
+namespace MiniMilvus.Simulation.Rot;
+
+/// <summary>
+/// Fills a deployment, stops or kills it, and gives copies of its storage to <see cref="DamagedCopy"/>, each with another
+/// <see cref="Damage"/>. A repaired log is then damaged once more.
+/// </summary>
+internal sealed class RotRun(int seed)
+{
+    public const string SecondRound = "a repaired log was damaged again";
+
+    private const int Victims = 8;
+
+    private readonly Random _random = new(seed);
+    private readonly List<SeedReport> _reports = [];
+    private StorageImage? _earlier, _final;
+
+    public static IReadOnlyList<string> Required(int seeds) =>
+    [
+        .. seeds < 4 ? [] : (string[])[DamagedCopy.Tolerated, DamagedCopy.Rejected, DamagedCopy.RowsLost, SecondRound],
+    ];
+
+    public static SeedReport Run(int seed) => new RotRun(seed).Run();
+
+    private SeedReport Run()
+    {
+        var (history, options) = (new RowHistory(), ChooseOptions());
+        var world = new SimWorld(seed, options with { Seams = history });
+        _reports.Add(world.Play(() => FillAsync(world, new(world, history)), isSupervised: false));
+        if (!world.Violations.Any)
+        {
+            var possible = Damage.FindAll(_final!, _earlier, _random);
+            foreach (var kind in possible.OrderBy(_ => _random.Next()).Take(Victims).ToList())
+            {
+                Try(new(_final!, history, options), Pick([.. kind])());
+            }
+        }
+
+        var failed = _reports.FindAll(report => report.Violations.Count > 0);
+        return new(
+            $"{options.Deployment}, {_reports.Count - 1} damaged copies",
+            _reports.Aggregate(0UL, (trace, report) => (trace * 31) ^ report.Trace),
+            [.. failed.SelectMany(report => report.Violations)],
+            [.. (failed.Count > 0 ? failed : _reports).SelectMany(report => report.Log)]);
+    }
+
+    private void Try(Original original, Damage damage)
+    {
+        Happened.Shared.Add($"damaged: {damage.Kind}");
+        var (restartsStores, serverFirst) = (_random.Next(2) == 0 || damage.Kind == "a lost log store", _random.Next(2) == 0);
+        var copy = new DamagedCopy(_random.Next(), original, damage, restartsStores);
+        _reports.Add(copy.Examine(repairs: serverFirst));
+        if (copy is { NeedsRepair: true, Served: var served } && !serverFirst)
+        {
+            copy = new(_random.Next(), original, damage, restartsStores);
+            _reports.Add(copy.Repair(served));
+        }
+
+        if (copy.Repaired.Count > 0 && original.Repaired is null)
+        {
+            Happened.Shared.Add(SecondRound);
+            var repaired = Pick(copy.Repaired);
+            var kinds = Damage.FindAll(repaired.Image, earlier: null, _random).Where(kind => kind.Key.Contains("block")).ToList();
+            var beyond = kinds.FindAll(kind => kind.Key.StartsWith(Damage.BeyondEnd, StringComparison.Ordinal));
+            Try(repaired, Pick([.. Pick(beyond.Count > 0 && _random.Next(2) == 0 ? beyond : kinds)])());
+        }
+    }
+
+    /// <summary>With the usual settings, the log would be truncated too soon to hold much that a server needs.</summary>
+    private SimOptions ChooseOptions()
+    {
+        var options = SimOptions.Of(seed);
+        options = options with
+        {
+            LostAppendReplies = 0,
+            StepsClock = false,
+            VariesResidency = _random.Next(4) == 0,
+            Proxy = options.Proxy with { ReadTimeout = TimeSpan.FromSeconds(5) },
+            StreamingNode = options.StreamingNode with { BacklogBytesMax = 1 << 20, TruncationInterval = TimeSpan.FromSeconds(1) },
+        };
+        return _random.Next(4) == 0 ? options : options with
+        {
+            QueryNode = options.QueryNode with { GrowingBytesMax = 1 << 18 },
+            DataNode = options.DataNode with
+            {
+                SealAgeMax = TimeSpan.FromMinutes(5), DeleteAgeMax = TimeSpan.FromMinutes(5), SealBacklogBytes = 1 << 19,
+                BufferBytesMax = 1 << 16, SealPressureBytes = 1 << 16,
+            },
+        };
+    }
+
+    private async Task FillAsync(SimWorld world, RotServer server)
+    {
+        await server.StartLogStoresAsync();
+        await server.StartAsync();
+        await server.CreateAsync(RotServer.Collections[0]);
+        await server.CreateAsync(RotServer.Collections[1]);
+        await WriteAsync(8);
+        await server.StopAsync(kills: _random.Next(2) == 0);
+        _earlier = await StorageImage.TakeAsync(world);
+
+        await server.StartAsync();
+        await server.CreateAsync(RotServer.Collections[2]);
+        await WriteAsync(10);
+        Require(await server.FlushAsync(RotServer.Collections));
+        await world.DelayAsync(TimeSpan.FromSeconds(4)); // The logs are truncated.
+        await WriteAsync(Pick([2, 10, 20]));
+        Require(await server.FlushAsync(RotServer.Collections.Where(_ => _random.Next(3) == 0).ToList()));
+        await world.DelayAsync(TimeSpan.FromSeconds(Pick([0, 1, 3])));
+        await WriteAsync(Pick([2, 10]));
+        await server.StopAsync(kills: _random.Next(3) > 0);
+        _final = await StorageImage.TakeAsync(world);
+
+        // The read shows every entry to the history.
+        async Task WriteAsync(int requests) => Require(await server.WriteAsync(requests) && (await server.ReadAsync()).Count > 0);
+
+        void Require(bool holds) => _ = holds ? 0 : throw new TimeoutException(server.Failure);
+    }
+
+    private T Pick<T>(List<T> choices) => choices[_random.Next(choices.Count)];
+}

@@ -1,0 +1,17 @@
+using MiniMilvus.Simulation.Scheduling;
+using Xunit.Abstractions;
+
+namespace MiniMilvus.Simulation;
+
+/// <summary>Flipped bits and lost files (D9).</summary>
+[Collection(nameof(Simulation))]
+public sealed class RotTests(ITestOutputHelper output)
+{
+    [ConditionalFact<KnownThreadPool>]
+    public void Commands_agree_with_a_server_on_damage_in_each_deployment() => WorldProcess.Run(output, "rot", "1", "4");
+
+    [ConditionalFact<KnownThreadPool>]
+    [Trait("Speed", "Slow"), Trait("Slices", "All")]
+    public void Commands_agree_with_a_server_on_damage_of_many_kinds() =>
+        WorldProcess.Run(output, ["rot", .. WorldProcess.Seeds(12, whenLong: 400)]);
+}
