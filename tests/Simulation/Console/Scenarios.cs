@@ -1,5 +1,6 @@
 using MiniMilvus.Host;
 using MiniMilvus.Simulation.Rot;
+using MiniMilvus.Simulation.Backups;
 using MiniMilvus.Simulation.Workload;
 using MiniMilvus.Simulation.World;
 
@@ -15,7 +16,7 @@ internal static class Scenarios
 
     public static readonly Dictionary<string, SeededScenario> ByName = new()
     {
-        ["range"] = new(seed => SeedRun.Run(seed), SeedRun.Required),
+        ["range"] = new(seed => SeedRun.Run(seed, new() { Backups = BackupPlan.Occasional }), SeedRun.Required),
         ["calm"] = new(seed => SeedRun.Run(seed, s_calm), _ => [Happened.Compacted]),
         ["replicas"] = new(
             seed => Disturb(seed, Roles.QueryNode, new() { QueryNodes = 2 + (seed % 2) }),
@@ -29,6 +30,8 @@ internal static class Scenarios
         ["imports"] = new(ImportRun.Run, From(6, Happened.ImportBegunAnew, Happened.ImportFailed)),
         ["forks"] = new(seed => ForkRun.Run(seed), From(10, ForkRun.ForkOfFork, ForkRun.OutlivedSource)),
         ["undo"] = new(UndoRun.Run),
+        ["backups"] = new(Backups, BackupClient.Required),
+        ["moves"] = new(MoveRun.Run, MoveRun.Required),
         ["rewind"] = new(RewindRun.Run),
         ["restores"] = new(RestoreRun.Run, From(2, RestoredServer.Served, RestoredServer.Rejected, RestoredServer.Repaired,
             RestoredServer.ImportLost, RestoredServer.CollectionLost)),
@@ -38,6 +41,9 @@ internal static class Scenarios
         ["consistency"] = new(ConsistencyRun.Run),
         ["updates"] = new(PartialUpsertRun.Run),
     };
+
+    /// <summary>The scenarios that take turns in <c>fresh</c>.</summary>
+    public static readonly string[] Fresh = ["range", "backups", "moves", "range", "rot"];
 
     private static Func<int, IReadOnlyList<string>> From(int seedsMin, params string[] events) => seeds => seeds < seedsMin ? [] : events;
 
@@ -61,6 +67,14 @@ internal static class Scenarios
             DataNode = options.DataNode with { SealIdle = TimeSpan.FromMilliseconds(400), SmallSegmentRows = 12 },
         };
         return SeedRun.Run(seed, new SeedSize { Tenants = 9 }, options: options);
+    }
+
+    /// <summary>Every third seed has no faults, so twelve seeds cover each deployment with and without them.</summary>
+    private static SeedReport Backups(int seed)
+    {
+        var size = (seed % 3 == 0 ? s_calm : new()) with { Operations = 160, Clients = 2, Backups = BackupPlan.Thorough };
+        var options = SimOptions.Of(seed) with { StepsClock = false };
+        return SeedRun.Run(seed, size, options: ImportRun.Options(new SimFiles(), options));
     }
 
     private static SeedReport OnBucket(int seed)

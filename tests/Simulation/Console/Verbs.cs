@@ -163,12 +163,18 @@ internal sealed class Verbs
     {
         var watch = Stopwatch.StartNew();
         var runs = 0;
-        while (watch.Elapsed.TotalSeconds < seconds && Report(SeedRun.Run(first + runs), $"range {first + runs} 1"))
+        while (watch.Elapsed.TotalSeconds < seconds && RunFresh(first + runs))
         {
             runs++;
         }
 
         Out.WriteLine($"{runs} fresh seeds from {first} in {watch.Elapsed.TotalSeconds:0} s");
+
+        bool RunFresh(int seed)
+        {
+            var name = Scenarios.Fresh[seed / 4 % Scenarios.Fresh.Length]; // Four consecutive seeds cover the deployments.
+            return Report(Scenarios.ByName[name].Run(seed), $"{name} {seed} 1");
+        }
     }
 
     /// <summary>The story once for each step of the disk that changes something, with the fault at that step.</summary>

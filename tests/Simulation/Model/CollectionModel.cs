@@ -354,7 +354,7 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
 
     private static string Text(IEnumerable<long?> values) => "{" + string.Join(", ", values.Select(v => v?.ToString() ?? "absent")) + "}";
 
-    private static string Story(KeyHistory history) => string.Join("; ", history.Writes.TakeLast(6).Select(w => Text(w.Op, w.Value)));
+    public static string Story(KeyHistory history) => string.Join("; ", history.Writes.TakeLast(6).Select(w => Text(w.Op, w.Value)));
 
     private static string Text(WriteOp op, long? value)
     {

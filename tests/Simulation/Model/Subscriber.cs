@@ -17,9 +17,12 @@ internal sealed class Subscriber(SimWorld world, CollectionModel model, string n
 
     public ulong Watermark { get; private set; }
 
+    /// <summary>Lets the story drop the collection.</summary>
+    public bool IsStopped { get; set; }
+
     public async Task RunAsync()
     {
-        while (!world.Violations.Any)
+        while (!world.Violations.Any && !IsStopped)
         {
             await world.ClusterAsync();
             var proxy = world.PickProxy();
@@ -72,7 +75,7 @@ internal sealed class Subscriber(SimWorld world, CollectionModel model, string n
             {
                 StartOver();
             }
-            else if (!failure.Retriable)
+            else if (!failure.Retriable && !IsStopped)
             {
                 world.Violations.Add("C5 a subscriber keeps its position", $"'{name}' of {model.Name}: {failure.Reason}");
             }

@@ -29,9 +29,9 @@ internal sealed class ImportRun(SimWorld world, Random random)
     }
 
     /// <summary>Reads that wait long end before the rows that they do not see come to lie where they look.</summary>
-    internal static SimOptions Options(SimFiles files)
+    internal static SimOptions Options(SimFiles files, SimOptions? others = null)
     {
-        var options = new SimOptions { ImportFiles = files };
+        var options = (others ?? new()) with { ImportFiles = files };
         return options with
         {
             Proxy = options.Proxy with { ReadTimeout = TimeSpan.FromSeconds(2) },

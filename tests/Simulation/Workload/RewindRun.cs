@@ -60,15 +60,21 @@ internal sealed class RewindRun(SimWorld world, SimClient client, Random random)
             await SeedRun.CreateAsync(client, _collections[^1]);
         }
 
-        var collection = _collections[random.Next(_collections.Count)];
+        await ChangeAsync(world, client, random, _collections[random.Next(_collections.Count)], () => _next++, pauseMax: 9000);
+    }
+
+    /// <summary>Writes, flushes, compacts, or pauses for up to so many milliseconds.</summary>
+    internal static async Task ChangeAsync(
+        SimWorld world, SimClient client, Random random, CollectionModel collection, Func<long> nextValue, int pauseMax)
+    {
         var keys = Enumerable.Range(random.Next(60), random.Next(1, 20)).Where(key => !collection.Of(key).IsUncertain).ToList();
         await (random.Next(keys.Count == 0 ? 3 : 8) switch
         {
-            0 => world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(9000))), // Truncation and garbage collection run meanwhile.
+            0 => world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(pauseMax))), // Truncation and garbage collection run meanwhile.
             1 => client.FlushAsync(collection),
             2 => client.CompactAsync(collection),
             3 => client.WriteAsync(collection, "delete", [.. keys.Select(key => ((long)key, (long?)null))]),
-            _ => client.WriteAsync(collection, "upsert", [.. keys.Select(key => ((long)key, (long?)_next++))]),
+            _ => client.WriteAsync(collection, "upsert", [.. keys.Select(key => ((long)key, (long?)nextValue()))]),
         });
     }
 

@@ -1,6 +1,7 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Host;
+using MiniMilvus.Simulation.Backups;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
@@ -18,6 +19,9 @@ internal sealed record SeedSize
 
     /// <summary>Further collections. Each gets few operations, so that it is often idle and flushed.</summary>
     public int Tenants { get; init; }
+
+    /// <summary>Null for a world without backups.</summary>
+    public BackupPlan? Backups { get; init; }
 
     public bool WithFaults { get; init; } = true;
 
@@ -50,6 +54,7 @@ internal sealed class SeedRun
             "an append was refused for want of room",
             "a shard waited for room for growing rows", "insert was refused with code 8",
             "rows below a checkpoint were compared with the catalog", "a late commit of a replaced data node was refused",
+            BackupClient.Succeeded,
         ],
         .. seeds < Many ? [] : (string[])["a query node's shard failed and started over"],
     ];
@@ -62,6 +67,7 @@ internal sealed class SeedRun
     private readonly List<CollectionModel> _collections;
     private long _nextValue = 1;
     private int _left;
+    private Task _editing = Task.CompletedTask;
 
     private SeedRun(int seed, SeedSize size, SimWorld world)
     {
@@ -75,6 +81,8 @@ internal sealed class SeedRun
 
     /// <summary>An operation takes many more steps in a cluster, so its clients perform fewer.</summary>
     private int Cost => _world.Options.IsCluster ? 2 : 1;
+
+    private bool IsBusy => _left > 0 || !_editing.IsCompleted;
 
     public static SeedReport Run(int seed, SeedSize? size = null, Action<SimWorld>? arrange = null, SimOptions? options = null)
     {
@@ -105,10 +113,17 @@ internal sealed class SeedRun
         subscribers.ForEach(subscriber => _ = subscriber.RunAsync());
         await CatchUpAsync();
 
+        var backups = _size.Backups is { } plan ? new BackupClient(_world, plan, _collections, _size.WithFaults) : null;
+        await (backups?.PrepareAsync() ?? Task.CompletedTask);
         faults.IsOn = true;
+        _editing = backups?.EditAsync() ?? _editing;
         var clients = Enumerable.Range(0, _size.Clients).Select(i => WorkAsync(i, Client($"client {i}", _size.WithFaults ? 0.02 : 0, 0.2)));
         var extra = TablesAsync(Client("ddl", 0));
-        await Task.WhenAll([.. clients, extra, DisturbAsync(), new NodeFaults(_world).RunAsync(_size.Victims, () => _left > 0)]);
+        await Task.WhenAll(
+        [
+            .. clients, extra, DisturbAsync(), new NodeFaults(_world).RunAsync(_size.Victims, () => IsBusy), _editing,
+            backups?.RunAsync(() => IsBusy) ?? Task.CompletedTask,
+        ]);
         (_world.FreeBytes, _world.Faults) = (null, NoFaults.Instance);
         if (_world.Violations.Any)
         {
@@ -117,6 +132,8 @@ internal sealed class SeedRun
 
         await FinishAsync(admin);
         await CatchUpAsync();
+        subscribers.ForEach(subscriber => subscriber.IsStopped = true);
+        await (backups?.FinishAsync() ?? Task.CompletedTask);
         if (_size.WithFaults && (_world.Operations < OperationsMin / Cost || faults.Struck < FaultsMin))
         {
             _world.Violations.Add("a seed is full",
@@ -147,7 +164,7 @@ internal sealed class SeedRun
     /// <summary>Now and then the whole machine fails, or an operator restarts the server.</summary>
     private async Task DisturbAsync()
     {
-        while (_left > 0 && _size.WithCrashes && !_world.Violations.Any)
+        while (IsBusy && _size.WithCrashes && !_world.Violations.Any)
         {
             await _world.DelayAsync(TimeSpan.FromMilliseconds(_random.Next(500, 6000) * _world.Options.Slowness));
             switch (_random.Next(8))

@@ -105,6 +105,14 @@ internal sealed class Happened : IDisposable
 
     public void Add(string what, long count = 1) => _counts[what] = _counts.GetValueOrDefault(what) + count;
 
+    public void AddIf(bool hasHappened, string what)
+    {
+        if (hasHappened)
+        {
+            Add(what);
+        }
+    }
+
     public void Logged(string? name)
     {
         if (name is not null && s_events.TryGetValue(name, out var what))

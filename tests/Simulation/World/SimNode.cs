@@ -53,7 +53,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
         return (platform, new()
         {
             Bucket = new SimBucket(new(world.Network, process, SimWorld.Bucket), world),
-            SharedMeta = new SimEtcd(new(world.Network, process, SimWorld.Etcd), world.Meta, world.Leadership, processes.Self),
+            SharedMeta = new SimEtcd(new(world.Network, process, SimWorld.Etcd), world, processes.Self),
             Journal = world.Options.Meta,
         });
     }
@@ -106,6 +106,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
     {
         var (process, stop, seams) = (Process, _stop.Token, world.Options.Seams);
         var options = world.Options.For(role, world.Seed, string.Join(',', world.NodesOf(Roles.Coordinator).Select(n => n.Address)));
+        options = world.Reconfigure(options);
         var (platform, stores) = Surroundings(world, Machine, process);
         platform = platform with { PortProbe = this };
         var hooks = stores with

@@ -1,5 +1,6 @@
 using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host;
+using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Scheduling;
 
 namespace MiniMilvus.Simulation.World;
@@ -14,16 +15,22 @@ internal sealed class SimOperator(SimWorld world, string name = "operator")
     /// <summary>By default, the settings of a server with all roles, which name no coordinator.</summary>
     public HostOptions Options { get; set; } = world.Options.For(Roles.All, world.Seed, "");
 
+    /// <summary>Faults that strike only these commands, beside those of the world.</summary>
+    public IFaultPlan Faults { get; set; } = NoFaults.Instance;
+
+    /// <summary>The process of the latest command.</summary>
+    public SimProcess? Process { get; private set; }
+
     /// <summary>The lines that the latest command has printed.</summary>
     public List<string> Output { get; private set; } = [];
 
     /// <summary>Throws what the command throws, or <see cref="ConnectionLostException"/> if its process is killed.</summary>
     public async Task<T> RunAsync<T>(Func<CommandContext, Task<T>> command)
     {
-        var process = new SimProcess(world.Scheduler, name, world.NextClockOffset());
+        var process = Process = new SimProcess(world.Scheduler, name, world.NextClockOffset());
         var (platform, hooks) = SimNode.Surroundings(world, Machine, process);
         var context = new CommandContext(Options, new LineWriter(world.Log, Output = [])) { Platform = platform, Hooks = hooks };
-        world.Commands.Add((process, Machine));
+        world.Commands.Add((process, Machine, Faults));
         try
         {
             return await process.CallAsync(() => command(context));

@@ -84,7 +84,7 @@ internal sealed class SimWorld
     public List<SimNode> Nodes { get; }
 
     /// <summary>The commands that a <see cref="SimOperator"/> is running.</summary>
-    public List<(SimProcess Process, SimMachine Machine)> Commands { get; } = [];
+    public List<(SimProcess Process, SimMachine Machine, IFaultPlan Faults)> Commands { get; } = [];
 
     /// <summary>The node whose code is running, unless its roles have not started.</summary>
     public SimNode? Running => Nodes.Find(n => n.Host is not null && n.Process == SimProcess.Running);
@@ -113,6 +113,9 @@ internal sealed class SimWorld
     public IReadOnlyList<LogLedger> Ledgers { get; }
 
     public IFaultPlan Faults { get; set; } = NoFaults.Instance;
+
+    /// <summary>Changes the settings of the servers that start from now on.</summary>
+    public Func<HostOptions, HostOptions> Reconfigure { get; set; } = options => options;
 
     /// <summary>Which flushes do nothing: a mutant of the disk.</summary>
     public Func<string, bool> IgnoresFlush { get; set; } = _ => false;
@@ -154,6 +157,8 @@ internal sealed class SimWorld
             Violations.Add(invariant, seen);
         }
     }
+
+    public bool IsCommand(SimProcess process) => Commands.Exists(command => command.Process == process);
 
     public List<SimNode> NodesOf(Roles role) => Nodes.FindAll(n => n.Role.HasFlag(role));
 
@@ -300,7 +305,8 @@ internal sealed class SimWorld
             return scripted;
         }
 
-        if (caller.IsDead || Faults.At(step, station) is not { } kind)
+        var own = Commands.Find(command => command.Process == caller).Faults;
+        if (caller.IsDead || (own?.At(step, station) ?? Faults.At(step, station)) is not { } kind)
         {
             return null;
         }

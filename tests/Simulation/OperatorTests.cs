@@ -1,0 +1,22 @@
+using MiniMilvus.Simulation.Scheduling;
+using Xunit.Abstractions;
+
+namespace MiniMilvus.Simulation;
+
+/// <summary>Backups (D8) and moves (D10).</summary>
+[Collection(nameof(Simulation))]
+public sealed class OperatorTests(ITestOutputHelper output)
+{
+    [ConditionalFact<KnownThreadPool>]
+    public void Backup_of_a_folder_or_a_bucket_and_its_restore_equal_the_model() => WorldProcess.Run(output, "backups", "1", "2");
+
+    [ConditionalFact<KnownThreadPool>]
+    [Trait("Speed", "Slow"), Trait("Slices", "All")]
+    public void Backup_that_succeeds_is_complete_in_every_deployment() =>
+        WorldProcess.Run(output, ["backups", .. WorldProcess.Seeds(8, whenLong: 400)]);
+
+    [ConditionalFact<KnownThreadPool>]
+    [Trait("Slices", "All")]
+    public void Move_that_is_interrupted_and_repeated_keeps_every_row() =>
+        WorldProcess.Run(output, ["moves", .. WorldProcess.Seeds(3, whenLong: 400)]);
+}
