@@ -80,8 +80,9 @@ public sealed class Deployment : IDisposable
         DeploymentOptions options, IProcessConnections connections, TextWriter notes, TimeProvider time, CancellationToken ct) =>
         OpenAsync(options, DeploymentStores.Real, connections, notes, time, ct);
 
+    /// <param name="notes">Null makes unreadable metadata an error.</param>
     internal static async Task<Deployment> OpenAsync(
-        DeploymentOptions options, DeploymentStores stores, IProcessConnections connections, TextWriter notes, TimeProvider time,
+        DeploymentOptions options, DeploymentStores stores, IProcessConnections connections, TextWriter? notes, TimeProvider time,
         CancellationToken ct)
     {
         var folder = FindFolder(stores, options.DataFolder, isRequired: options.Bucket is null);
@@ -114,8 +115,7 @@ public sealed class Deployment : IDisposable
         }
     }
 
-    internal async Task<RepairSource> ReadForRepairAsync(CancellationToken ct) => _sourceOf(await Metadata.ReadAsync(ct)
-        ?? throw MiniMilvusException.Unavailable($"a repair needs readable metadata: {Metadata.Damage ?? Metadata.Unreachable}"));
+    internal async Task<RepairSource> ReadForRepairAsync(CancellationToken ct) => _sourceOf((await Metadata.ReadAsync(ct))!);
 
     public void Dispose()
     {

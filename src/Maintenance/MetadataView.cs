@@ -13,13 +13,13 @@ using MiniMilvus.Storage.Progress;
 namespace MiniMilvus.Maintenance;
 
 /// <summary>
-/// Reads a deployment's metadata without owning it: from etcd, a running coordinator, a folder or the bucket. The first failure is reported
-/// once, and ends further reads.
+/// Reads a deployment's metadata without owning it: from etcd, a running coordinator, a folder or the bucket. In a diagnosis, the first
+/// failure is reported once and ends further reads. For any other command, each failure is an error.
 /// </summary>
 public sealed class MetadataView : IDisposable
 {
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(5);
-    private readonly TextWriter _notes;
+    private readonly TextWriter? _notes;
     private readonly TimeProvider _time;
     private readonly Func<CancellationToken, ValueTask<MetaRange?>> _read;
     private readonly IObjectStore _objects;
@@ -27,7 +27,7 @@ public sealed class MetadataView : IDisposable
 
     internal MetadataView(
         DeploymentOptions options, IProcessConnections connections, IDisk? folder, IObjectStore? bucket, IMetaStore? sharedEtcd,
-        TextWriter notes, TimeProvider time)
+        TextWriter? notes, TimeProvider time)
     {
         (_notes, _time) = (notes, time);
         _objects = bucket ?? LocalObjectStore.View(folder!, "objects");
@@ -65,11 +65,12 @@ public sealed class MetadataView : IDisposable
     /// <summary>Returns all keys, or null if they cannot be read. Throws Invalid if the metadata has moved elsewhere.</summary>
     public async ValueTask<MetaRange?> ReadAsync(CancellationToken ct)
     {
-        if (Damage is not null || Unreachable is not null)
+        if (_notes is not null && (Damage is not null || Unreachable is not null))
         {
             return null;
         }
 
+        (Damage, Unreachable) = (null, null);
         try
         {
             var (found, hint) = (await _read(ct), "");
@@ -94,6 +95,11 @@ public sealed class MetadataView : IDisposable
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
         {
             Unreachable = $"expected a response from {Place}, found: {e.Message}";
+        }
+
+        if (_notes is null)
+        {
+            throw Damage is null ? MiniMilvusException.Unavailable($"metadata: {Unreachable}") : MiniMilvusException.Corrupted(Damage);
         }
 
         await _notes.WriteLineAsync(

@@ -27,7 +27,7 @@ public sealed class LogReplayTests
         var (found, lines) = await world.CompareAsync();
         Assert.Empty(lines);
         Assert.Equal((1L, 0L), (found.Segments, found.Obstructed));
-        Assert.Empty(await world.CutAsync());
+        Assert.Empty(await world.RepairLogAsync(cuts: true));
     }
 
     [Theory]
@@ -46,10 +46,10 @@ public sealed class LogReplayTests
         await world.RollAsync();
         await world.DamageAsync(lost);
         Assert.Equal(ErrorKind.Corrupted, (await Assert.ThrowsAsync<MiniMilvusException>(() => BackedUpKeysAsync(world))).Kind);
-        Assert.Single(await world.CutAsync());
+        Assert.Single(await world.RepairLogAsync(cuts: true));
 
         await world.InsertAsync(segment, 4);
-        Assert.Empty(await world.CutAsync());
+        Assert.Empty(await world.RepairLogAsync(cuts: true));
         Assert.Equal([1, 4], await BackedUpKeysAsync(world));
     }
 
@@ -73,7 +73,7 @@ public sealed class LogReplayTests
         await world.WriteAsync(new CommitTransactionBody(), transaction);
         await world.DamageAsync(await world.InsertAsync(segment, 3));
 
-        Assert.Single(await world.CutAsync());
+        Assert.Single(await world.RepairLogAsync(cuts: true));
         Assert.Equal([1, 2], await BackedUpKeysAsync(world));
     }
 

@@ -359,18 +359,22 @@ internal sealed class LoggedWorld : IAsyncDisposable
         await _bucket.PutAsync((await BlockOfAsync(entry)).Key!, new(new byte[99]), PutCondition.Always, Never);
     }
 
-    /// <summary>Stops the writer, applies <c>repair log --cut</c>, starts the next writer, and returns the printed steps.</summary>
-    public async Task<List<string>> CutAsync()
+    /// <summary>Stops the writer, applies <c>repair log</c>, starts the next writer, and returns what was lost.</summary>
+    public async Task<List<LogLoss>> RepairLogAsync(bool cuts = false)
     {
         await _writer!.DisposeAsync();
-        var steps = await LogCut.PlanAsync(new((await MetadataAsync(Never))!, Objects, null, _ => Inspector), null, Never);
-        foreach (var step in steps)
+        var repair = new LogRepair(Inspector, MetadataAsync, _isLocal ? new RealDisk(_folder.Path) : null) { Cuts = cuts };
+        var losses = await repair.FindAsync(null, Never).ToListAsync();
+        foreach (var loss in losses)
         {
-            await _meta.TransactAsync([], [.. step.Records], Never);
+            var source = new RepairSource((await MetadataAsync(Never))!, Objects, null, _ => Inspector);
+            await (_isLocal
+                ? repair.RepairAsync(loss, Never).ToListAsync().AsTask()
+                : RepairStep.ApplyAsync([await LogRepair.PlanAsync(source, loss, Never)], _meta, Objects, Never));
         }
 
         await RollAsync();
-        return steps.ConvertAll(step => step.Text);
+        return losses;
     }
 
     public void Lose(SegmentRecord record) =>
@@ -387,7 +391,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
             .RunAsync("default", "logged", point, Never);
 
     internal BackupRun NewBackupRun(Func<BackupManifest, Task> report) =>
-        new(Inspector, new ReadOnlyObjectStore(_objects!), Look(), TimeProvider.System) { Report = report };
+        new(new(Inspector, new ReadOnlyObjectStore(_objects!), Look()), TimeProvider.System) { Report = report };
 
     /// <summary>What a backup holds, row by row in the order that a restore inserts them.</summary>
     public static async Task<List<LoggedRow>> RestoredAsync(IObjectStore store, long batchBytes = 1 << 20)

@@ -36,7 +36,7 @@ public sealed class LostObjectTests
     public async Task Recovery_reports_several_missing_blocks_and_an_end_below_the_truncation_point()
     {
         var writer = await FiveAsync();
-        await Start().TruncateAsync(TestLog.Name, new LogPosition(0, 4), Never);
+        await Start().TruncateAsync(TestLog.Name, new LogPosition(0, 2), Never);
         await _store.DeleteAsync(Key(1), Never);
         await _store.DeleteAsync(Key(2), Never);
         await AssertCorruptedAsync(block: 1);

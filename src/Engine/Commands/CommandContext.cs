@@ -19,7 +19,9 @@ internal sealed record CommandContext(HostOptions Options, TextWriter Output)
     public ProcessConnections Connect() => new(Connections.ToRoles(Options.RoleSecret, Tls, Time, Platform.OpenChannel), Time);
 
     /// <param name="connections">Must outlive the result.</param>
-    public Task<Deployment> OpenAsync(ProcessConnections connections, CancellationToken ct) => Deployment.OpenAsync(
-        DeploymentSettings.Of(Options), new(Platform.Folders.Exists, Platform.Folders.Open, Hooks.Bucket, Hooks.SharedMeta), connections,
-        Output, Time, ct);
+    /// <param name="isDiagnosis">Whether to continue without metadata if it cannot be read.</param>
+    public Task<Deployment> OpenAsync(ProcessConnections connections, CancellationToken ct, bool isDiagnosis = false) =>
+        Deployment.OpenAsync(
+            DeploymentSettings.Of(Options), new(Platform.Folders.Exists, Platform.Folders.Open, Hooks.Bucket, Hooks.SharedMeta),
+            connections, isDiagnosis ? Output : null, Time, ct);
 }

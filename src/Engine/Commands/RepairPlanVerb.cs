@@ -18,14 +18,9 @@ internal sealed record RepairPlanVerb(Func<RepairSource, Task<List<RepairStep>>>
     /// <returns>1 if a repair is needed and was not applied.</returns>
     public async Task<int> RunAsync(CommandContext command, Consent given, CancellationToken ct)
     {
-        var (options, output) = command;
-        if (options.CoordinatorAddress.Length > 0)
-        {
-            throw MiniMilvusException.Invalid("a repair needs the coordinator's own settings, without --coordinator");
-        }
-
+        var output = MetadataStores.RequireOwnSettings(command).Output;
         using var connections = command.Connect();
-        using var deployment = await (command with { Output = TextWriter.Null }).OpenAsync(connections, ct);
+        using var deployment = await command.OpenAsync(connections, ct);
         if (!AcceptsOldMetadata && await deployment.FindMetadataErrorAsync(ct) is { } error)
         {
             throw MiniMilvusException.Invalid(error); // D2

@@ -1,8 +1,8 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
-using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Repair;
+using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Engine.Commands;
 
@@ -12,28 +12,15 @@ namespace MiniMilvus.Engine.Commands;
 /// </summary>
 internal static class RepairVerb
 {
-    public static async Task<int> RunAsync(CommandContext command, string? name, bool acceptsLoss, CancellationToken ct)
+    /// <param name="cuts">See <see cref="LogRepair.Cuts"/>.</param>
+    public static async Task<int> RunAsync(CommandContext command, string? name, bool acceptsLoss, CancellationToken ct, bool cuts = false)
     {
-        var (options, output) = command;
+        var output = command.Output;
         using var connections = command.Connect();
         using var deployment = await command.OpenAsync(connections, ct);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(ct);
         await using var owned = new OwnedResources();
-        var disk = deployment.IsLocal ? command.Platform.Folders.Open(options.DataFolder) : null;
-        foreach (var folder in deployment.IsLocal ? FoldersOf(options) : [])
-        {
-            if (acceptsLoss)
-            {
-                owned.Add(await command.Platform.Folders.OwnAsync(
-                    folder, disk!.IsRemote, options.AllowUnlockedDataFolder, command.Time, _ => ending.Cancel(), ct));
-            }
-            else if (command.Platform.Folders.FindOwner(folder) is { } owner)
-            {
-                throw MiniMilvusException.Conflict(
-                    ErrorReason.NotReady, $"folder {Path.GetFullPath(folder)} is in use by {owner}: expected the server to be stopped");
-            }
-        }
-
+        var disk = deployment.IsLocal ? await OwnFolderAsync(command, acceptsLoss, owned, ending, ct) : null;
         if (await deployment.FindMetadataErrorAsync(ct) is { } error)
         {
             throw MiniMilvusException.Invalid(error); // D2
@@ -45,51 +32,66 @@ internal static class RepairVerb
                 ErrorReason.NotReady, $"{deployment.Name} is in use by {server}: expected the server to be stopped");
         }
 
-        var repair = new LogRepair(deployment.Logs, deployment.Metadata.ReadAsync, disk);
-        return await RunAsync(repair, name, acceptsLoss, output, ending.Token);
-    }
-
-    private static async Task<int> RunAsync(LogRepair repair, string? name, bool acceptsLoss, TextWriter output, CancellationToken ct)
-    {
-        var (logs, entries, left) = (0, 0L, 0);
-        await foreach (var loss in repair.FindAsync(name, ct))
+        var source = await deployment.ReadForRepairAsync(ct);
+        var repair = new LogRepair(source.Logs, _ => new(source.Metadata), disk) { Cuts = cuts };
+        var (logs, entries, steps) = (0, 0L, new List<RepairStep>());
+        await foreach (var loss in repair.FindAsync(name, ending.Token))
         {
-            logs++;
-            entries += loss.Entries.Sum(e => e.Count);
-            foreach (var problem in loss.Problems)
+            (logs, entries) = (logs + 1, entries + loss.Entries.Sum(e => e.Count));
+            foreach (var line in loss.Problems.Select(p => $"DAMAGED {p}").Concat(loss.Entries.Select(e => $"LOST {Describe(loss, e)}")))
             {
-                await output.WriteLineAsync($"DAMAGED {problem}");
+                await output.WriteLineAsync(line);
             }
 
-            foreach (var lost in loss.Entries)
+            if (acceptsLoss && loss.Refusal is not null)
             {
-                await output.WriteLineAsync($"LOST {Describe(loss, lost)}");
+                steps.Add(await LogRepair.PlanAsync(source, loss, ending.Token));
             }
-
-            if (loss.Refusal is { } refusal)
+            else if (acceptsLoss)
             {
-                await output.WriteLineAsync($"NOT REPAIRED log '{loss.Log.Name}': {refusal}; or add --cut to end the log there");
-            }
-
-            if (!acceptsLoss || loss.Refusal is not null)
-            {
-                left++;
-                continue;
-            }
-
-            await foreach (var line in repair.RepairAsync(loss, ct))
-            {
-                await output.WriteLineAsync($"REPAIRED {line}");
+                await foreach (var line in repair.RepairAsync(loss, ending.Token))
+                {
+                    await output.WriteLineAsync($"REPAIRED {line}");
+                }
             }
         }
 
-        var outcome = acceptsLoss
-            ? FormattableString.Invariant($"{logs - left} logs repaired")
-            : "nothing was written: --accept-data-loss discards these entries and keeps all others";
+        await owned.DisposeAsync(); // The next step takes the metadata's lock itself.
+        await (steps.Count > 0 ? MetadataStores.RepairAsync(command, steps, source.Metadata.Revision, ct) : Task.CompletedTask);
+        foreach (var step in steps)
+        {
+            await output.WriteLineAsync($"REPAIRED {step.Text}");
+        }
+
+        var outcome = acceptsLoss ? FormattableString.Invariant($"{logs} logs repaired")
+            : "nothing was written: put the damaged data back from a copy if you have one; "
+                + "otherwise --accept-data-loss discards these entries and keeps all others";
         await output.WriteLineAsync(logs == 0
             ? "no log is damaged: nothing to repair"
             : FormattableString.Invariant($"{logs} logs damaged, {entries} entries lost; {outcome}"));
-        return left > 0 ? 1 : 0;
+        return logs > 0 && !acceptsLoss ? 1 : 0;
+    }
+
+    private static async Task<IDisk> OwnFolderAsync(
+        CommandContext command, bool writes, OwnedResources owned, CancellationTokenSource ending, CancellationToken ct)
+    {
+        var (options, folders) = (command.Options, command.Platform.Folders);
+        var disk = folders.Open(options.DataFolder);
+        foreach (var folder in FoldersOf(options))
+        {
+            if (writes)
+            {
+                owned.Add(await folders.OwnAsync(
+                    folder, disk.IsRemote, options.AllowUnlockedDataFolder, command.Time, _ => ending.Cancel(), ct));
+            }
+            else if (folders.FindOwner(folder) is { } owner)
+            {
+                throw MiniMilvusException.Conflict(
+                    ErrorReason.NotReady, $"folder {Path.GetFullPath(folder)} is in use by {owner}: expected the server to be stopped");
+            }
+        }
+
+        return disk;
     }
 
     private static string Describe(LogLoss loss, LostEntries lost)

@@ -18,7 +18,7 @@ internal static class VerifyVerb
     {
         var (options, output) = command;
         using var connections = command.Connect();
-        using var deployment = await command.OpenAsync(connections, ct);
+        using var deployment = await command.OpenAsync(connections, ct, isDiagnosis: true);
         var (run, damages) = (new Verification(deployment.Logs, deployment.Objects), 0L);
         var said = new HashSet<string>(StringComparer.Ordinal);
         var repairs = new SortedSet<string>(StringComparer.Ordinal);
@@ -26,6 +26,13 @@ internal static class VerifyVerb
         await SayAsync(await FindDamagedRecordAsync(deployment, ct));
         await foreach (var found in run.RunAsync(ct))
         {
+            if (found.IsRedundant)
+            {
+                damages++;
+                await output.WriteLineAsync($"DEGRADED {found.Problem}; redundancy is lost, but another replica has the entries");
+                continue;
+            }
+
             await SayAsync(found.Problem);
             repairs.UnionWith(found.Problem is null ? [] : [found.Key is null ? "log" : "segments"]);
             if (found.Note is { } note)

@@ -52,10 +52,14 @@ internal sealed class MetadataStores(HostOptions options, CommandContext command
         }
     }
 
+    public static CommandContext RequireOwnSettings(CommandContext command) => command.Options.CoordinatorAddress.Length == 0
+        ? command
+        : throw MiniMilvusException.Invalid("a repair needs the coordinator's own settings, without --coordinator");
+
     /// <summary>Applies a repair, unless the metadata has changed since the revision that it was planned on.</summary>
     public static async Task RepairAsync(CommandContext command, List<RepairStep> steps, long revision, CancellationToken ct)
     {
-        var options = command.Options;
+        var options = RequireOwnSettings(command).Options;
         await using var resources = new OwnedResources();
         var alone = options with { Roles = Roles.All, Coordinator = options.Coordinator with { EnableActiveStandby = false } };
         var stores = new MetadataStores(alone, command with { Output = TextWriter.Null }, resources);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography;
@@ -45,11 +46,13 @@ internal static class BackupVerb
         HostOptions options, BackupRequest request, TextWriter output, TimeProvider time, CancellationToken ct)
     {
         var point = BackupPoint.Parse(request.At);
-        using var connections = Commands.Of(options, output).Connect();
-        using var deployment = await OpenAsync(options, connections, output, time, ct);
+        var command = Commands.Of(options, output);
+        using var connections = command.Connect();
+        using var deployment = await command.OpenAsync(connections, ct);
         using var folder = await BackupFolder.CreateAsync(request.To, ct);
-        var manifest = await new BackupJob(deployment.Logs, deployment.Store, deployment.Metadata.ReadAsync, folder.Store, time)
-            .RunAsync(request.Database, request.Collection, point, ct);
+        var run = new BackupRun(await BackupSource.OfAsync(deployment, ct), time);
+        await run.RunAsync(catalog => [BackupJob.Find(catalog, (request.Database, request.Collection))], _ => new(folder.Store), point, ct);
+        var manifest = run.Finished.Values.Single().Manifest;
         folder.Keep();
         await output.WriteLineAsync($"backed up {Describe(manifest)} to {folder.Path}");
         foreach (var shard in manifest.Shards)
@@ -57,21 +60,21 @@ internal static class BackupVerb
             await output.WriteLineAsync($"  {shard.Channel}: log entries before {shard.Until}");
         }
 
-        return 0;
+        return await ConcludeAsync([], manifest.Gaps, output);
     }
 
     public static async Task<int> BackupAllAsync(HostOptions options, string to, TextWriter output, TimeProvider time, CancellationToken ct)
     {
-        using var connections = Commands.Of(options, output).Connect();
-        using var deployment = await OpenAsync(options, connections, output, time, ct);
+        var command = Commands.Of(options, output);
+        using var connections = command.Connect();
+        using var deployment = await command.OpenAsync(connections, ct);
         using var folder = await BackupFolder.CreateAsync(to, isWhole: true, ct);
-        var (whole, isComplete) = await DeploymentBackup.WriteAsync(
+        var (whole, _) = await DeploymentBackup.WriteAsync(
             deployment, folder.Store, id => folder.CreateStoreAsync(id, ct), manifest => output.WriteLineAsync(
                 $"backed up {Describe(manifest)} to {BackupFolder.PathOf(folder.Path, manifest.Collection.Id)}"), time, ct);
         folder.Keep();
         await output.WriteLineAsync($"backed up {Describe(whole)} to {folder.Path}");
-        await ListLeftOutAsync(whole, output);
-        return isComplete ? 0 : 1;
+        return await ConcludeAsync(whole.LeftOut, whole.Gaps, output);
     }
 
     public static async Task<int> RestoreAsync(RestoreRequest request, TextWriter output, TimeProvider time, CancellationToken ct)
@@ -87,10 +90,10 @@ internal static class BackupVerb
 
         var folders = whole?.Collections.Select(id => BackupFolder.PathOf(request.From, id)) ?? [request.From];
         var backups = await folders.ToAsyncEnumerable().Select(VerifyAsync).ToListAsync(ct);
+        var gaps = whole?.Gaps ?? backups[0].Manifest.Gaps;
         if (request.IsCheck)
         {
-            await ListLeftOutAsync(whole, output);
-            return 0;
+            return await ConcludeAsync(whole?.LeftOut ?? [], gaps, output);
         }
 
         using var connections = Connect(request.Certificate);
@@ -100,14 +103,13 @@ internal static class BackupVerb
             var target = new RestoreTarget(invoker, request.Server, request.Database ?? backups[0].Manifest.Collection.Database, time);
             await RestoreJob.ReportUnfinishedAsync(await target.CollectionsAsync(ct), output);
             await RestoreCollectionAsync(backups[0], request, invoker, output, time, ct);
-            return 0;
+            return await ConcludeAsync([], gaps, output);
         }
 
         await new DeploymentRestore(whole, backups, invoker, request.Server, output, time) { Resumes = request.Resumes }
             .RunAsync(backup => RestoreCollectionAsync(backup, request, invoker, output, time, ct), ct);
         await output.WriteLineAsync($"restored {Describe(whole)} at {request.Server}");
-        await ListLeftOutAsync(whole, output);
-        return 0;
+        return await ConcludeAsync(whole.LeftOut, gaps, output);
 
         async ValueTask<BackupReader> VerifyAsync(string folder, CancellationToken token)
         {
@@ -124,27 +126,6 @@ internal static class BackupVerb
         ClientToken.FromEnvironment() is { } token
             ? new Metadata.Entry("authorization", Convert.ToBase64String(Encoding.UTF8.GetBytes(token)))
             : null, certificate);
-
-    private static async Task<Deployment> OpenAsync(
-        HostOptions options, ProcessConnections connections, TextWriter output, TimeProvider time, CancellationToken ct)
-    {
-        var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, output, time, ct);
-        try
-        {
-            if (await deployment.FindMetadataErrorAsync(ct) is { } error)
-            {
-                // Not an error, because a backup is the way to save the rows when the current metadata is lost.
-                await output.WriteLineAsync($"WARNING the backup may lack later changes, because {error}");
-            }
-
-            return deployment;
-        }
-        catch
-        {
-            deployment.Dispose();
-            throw;
-        }
-    }
 
     private static async Task RestoreCollectionAsync(
         BackupReader backup, RestoreRequest request, CallInvoker invoker, TextWriter output, TimeProvider time, CancellationToken ct)
@@ -171,12 +152,15 @@ internal static class BackupVerb
             + $"{(job.IsLoaded ? ", loaded" : backup.Manifest.Collection.IsLoaded ? "; not loaded" : "; not loaded, as in the source")}"));
     }
 
-    private static async Task ListLeftOutAsync(DeploymentManifest? whole, TextWriter output)
+    /// <returns>The exit code.</returns>
+    private static async Task<int> ConcludeAsync(ImmutableArray<string> leftOut, ImmutableArray<string> gaps, TextWriter output)
     {
-        foreach (var item in whole?.LeftOut ?? [])
+        foreach (var line in leftOut.Except(gaps).Select(item => $"left out: {item}").Concat(gaps.Select(gap => $"INCOMPLETE {gap}")))
         {
-            await output.WriteLineAsync($"left out: {item}");
+            await output.WriteLineAsync(line);
         }
+
+        return gaps.IsEmpty ? 0 : 1;
     }
 
     private static string Describe(DeploymentManifest whole) => string.Create(

@@ -17,7 +17,7 @@ internal static partial class CommandLine
             + "a time (2026-11-30T12:00:00Z) or a log entry (0/17, LOG@0/17); default: the latest" };
         var database = Database("The collection's database (default 'default')");
         var backup = new Command("backup", "Back up a collection, as it is or was, or the whole deployment to a folder. Read-only; "
-            + "the server may be running or stopped. Exit codes: 0 success; 1 damaged data or disk full; 2 invalid arguments or "
+            + "the server may be running or stopped. Exit codes: 0 complete; 1 incomplete, or disk full; 2 invalid arguments or "
             + "no such collection; 3 bucket or metadata store unreachable")
         {
             collection, all, to, at, database,
@@ -51,7 +51,7 @@ internal static partial class CommandLine
         var resume = new Option<bool>("--resume") { Description = "Continue the restore of a deployment: skip the names that exist" };
         var (certificate, key) = ClientCertificateOptions();
         var restore = new Command("restore", "Restore the backup of a collection or a deployment on a running server. "
-            + "A collection gets its final name on completion. Exit codes: 0 success; 1 damaged backup; "
+            + "A collection gets its final name on completion. Exit codes: 0 success; 1 damaged or incomplete backup; "
             + "2 invalid arguments or name already in use; 3 server unreachable")
         {
             from, to, collection, database, shards, resume, check, certificate, key,

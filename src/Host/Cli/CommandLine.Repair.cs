@@ -17,7 +17,7 @@ internal static partial class CommandLine
         };
         var cuts = new Option<bool>("--cut")
         {
-            Description = "For a log in a bucket or on log stores: end it before the first lost entry, discarding all later ones",
+            Description = "Also discard the intact entries after the first lost write, so that only earlier writes remain",
         };
         var log = new Command(
             "log",
@@ -28,15 +28,9 @@ internal static partial class CommandLine
             name, accepts, cuts,
         };
         log.TreatUnmatchedTokensAsErrors = false;
-        log.SetAction((parsed, ct) => GuardAsync(() =>
-        {
-            var command = Commands.Of(load(parsed).Options, Console.Out);
-            var (only, isAccepted) = (CheckName(parsed.GetValue(name)), parsed.GetValue(accepts));
-            return parsed.GetValue(cuts)
-                ? new RepairPlanVerb(source => LogCut.PlanAsync(source, only, ct))
-                    .RunAsync(command, isAccepted ? Consent.DataLoss : Consent.None, ct)
-                : RepairVerb.RunAsync(command, only, isAccepted, ct);
-        }, Unreachable));
+        log.SetAction((parsed, ct) => GuardAsync(() => RepairVerb.RunAsync(
+            Commands.Of(load(parsed).Options, Console.Out), CheckName(parsed.GetValue(name)), parsed.GetValue(accepts), ct,
+            parsed.GetValue(cuts)), Unreachable));
 
         var collection = new Option<string?>("--destroy")
         {

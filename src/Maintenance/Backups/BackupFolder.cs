@@ -30,7 +30,7 @@ public sealed class BackupFolder : IDisposable
     /// <param name="isWhole">For a whole deployment. It holds password hashes, so only the owner can read it.</param>
     internal static async ValueTask<BackupFolder> CreateAsync(string folder, bool isWhole, CancellationToken ct)
     {
-        var path = System.IO.Path.GetFullPath(folder);
+        var path = LocalPath("--to", folder);
         RequireEmpty(path);
         var isOurs = !Directory.Exists(path);
         var held = Lock(path);
@@ -56,7 +56,7 @@ public sealed class BackupFolder : IDisposable
     /// <summary>A backup that was written once, to be read.</summary>
     public static IObjectStore View(string folder)
     {
-        var path = System.IO.Path.GetFullPath(folder);
+        var path = LocalPath("--from", folder);
         return Directory.Exists(System.IO.Path.Combine(path, Root))
             ? LocalObjectStore.View(new RealDisk(path), Root)
             : throw MiniMilvusException.Invalid($"--from '{path}': expected a backup folder containing '{Root}', "
@@ -92,6 +92,12 @@ public sealed class BackupFolder : IDisposable
             Directory.Delete(Path);
         }
     }
+
+    /// <summary>One letter before the colon is a drive on Windows.</summary>
+    private static string LocalPath(string option, string folder) =>
+        folder.IndexOf(":/", StringComparison.Ordinal) is > 1 and var colon && Uri.CheckSchemeName(folder[..colon])
+            ? throw MiniMilvusException.Invalid($"{option} '{folder}': expected a folder, found a URL; a backup is always local")
+            : System.IO.Path.GetFullPath(folder);
 
     private static FolderLock Lock(string path)
     {

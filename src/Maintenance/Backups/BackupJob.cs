@@ -25,12 +25,12 @@ public sealed class BackupJob(
 
     public async Task<BackupManifest> RunAsync(string database, string name, BackupPoint point, CancellationToken ct)
     {
-        var run = new BackupRun(logs, source, metadata, time) { FreshBytesMax = freshBytesMax };
+        var run = new BackupRun(new(logs, source, metadata) { SkipsDamage = false }, time) { FreshBytesMax = freshBytesMax };
         await run.RunAsync(catalog => [Find(catalog, (database, name))], _ => new(target), point, ct);
         return run.Finished.Values.Single().Manifest;
     }
 
-    private static CollectionRecord Find(CatalogSnapshot catalog, (string Database, string Name) of)
+    internal static CollectionRecord Find(CatalogSnapshot catalog, (string Database, string Name) of)
     {
         if (catalog.FindCollection(of.Database, of.Name) is { State: DdlState.Created } found)
         {

@@ -55,42 +55,32 @@ public abstract record BackupPoint
     }
 
     /// <summary>The tick of the entry at a position.</summary>
-    public static async ValueTask<Timestamp> TickOfAsync(LogInspector logs, LogInspection log, LogPosition position, CancellationToken ct)
-    {
-        foreach (var segment in log.Segments.Where(s => s.Number == position.Segment))
-        {
-            await foreach (var block in logs.BlocksAsync(log, segment, payloads: true, ct))
-            {
-                foreach (var entry in block.Entries.Where(e => e.Position == position))
-                {
-                    return MessageCodec.Decode(entry.Bytes, entry.Position).TimeTick;
-                }
-            }
-        }
-
-        throw MiniMilvusException.NotFound(ErrorReason.Unspecified, $"log '{log.Name}': expected an entry {position}, found none; "
+    public static async ValueTask<Timestamp> TickOfAsync(
+        LogInspector logs, LogInspection log, LogPosition position, CancellationToken ct) =>
+        await log.Segments.Where(s => s.Number == position.Segment).ToAsyncEnumerable().SelectMany(s => EntriesAsync(logs, log, s, ct))
+            .Where(entry => entry.Position == position).Select(TickOf).FirstOrDefaultAsync(ct)
+        ?? throw MiniMilvusException.NotFound(ErrorReason.Unspecified, $"log '{log.Name}': expected an entry {position}, found none; "
             + $"the log starts at {log.TruncatedUntil ?? LogPosition.Beginning}");
-    }
 
     /// <summary>The tick of a log's last entry; zero when it holds none.</summary>
     public static async ValueTask<Timestamp> LastTickAsync(LogInspector logs, LogInspection log, CancellationToken ct)
     {
         foreach (var segment in log.Segments.Reverse())
         {
-            LogEntry? last = null;
-            await foreach (var block in logs.BlocksAsync(log, segment, payloads: true, ct))
+            if (await EntriesAsync(logs, log, segment, ct).LastOrDefaultAsync(ct) is { Bytes.IsEmpty: false } last)
             {
-                last = block.Entries.Count > 0 ? block.Entries[^1] : last;
-            }
-
-            if (last is { } entry)
-            {
-                return MessageCodec.Decode(entry.Bytes, entry.Position).TimeTick;
+                return TickOf(last)!.Value;
             }
         }
 
         return Timestamp.Zero;
     }
+
+    private static IAsyncEnumerable<LogEntry> EntriesAsync(
+        LogInspector logs, LogInspection log, SegmentInspection segment, CancellationToken ct) =>
+        RetainedLog.ReadAsync(logs, log, segment, payloads: true, ct).SelectMany(s => s.Entries).Where(entry => !entry.Bytes.IsEmpty);
+
+    private static Timestamp? TickOf(LogEntry entry) => MessageCodec.Decode(entry.Bytes, entry.Position).TimeTick;
 
     private static LogPosition? TryPosition(string text)
     {

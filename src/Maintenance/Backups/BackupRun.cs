@@ -3,9 +3,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Catalog;
-using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
-using MiniMilvus.Woodpecker.Inspection;
 
 namespace MiniMilvus.Maintenance.Backups;
 
@@ -14,14 +12,12 @@ namespace MiniMilvus.Maintenance.Backups;
 /// being read, the unfinished collections restart from a newer cut. So does a finished one whose name or aliases have changed: it may have
 /// been a half-filled replacement that has since been put into service.
 /// </summary>
-/// <param name="metadata">Reads all metadata of the source; returns null if it is unavailable.</param>
-internal sealed class BackupRun(
-    LogInspector logs, IObjectStore source, Func<CancellationToken, ValueTask<MetaRange?>> metadata, TimeProvider time)
+internal sealed class BackupRun(BackupSource source, TimeProvider time)
 {
     /// <summary>The limit of consecutive attempts that finish no collection.</summary>
     private const int AttemptsMax = 20;
 
-    private readonly StagedFiles _staged = new(source);
+    private readonly StagedFiles _staged = new(source.Files);
     private readonly Dictionary<CollectionId, IObjectStore> _targets = [];
 
     /// <inheritdoc cref="BackupJob.FreshBytesMax"/>
@@ -37,15 +33,31 @@ internal sealed class BackupRun(
     public async Task<CatalogSnapshot> RunAsync(Func<CatalogSnapshot, List<CollectionRecord>> select,
         Func<CollectionId, ValueTask<IObjectStore>> create, BackupPoint point, CancellationToken ct)
     {
-        try
+        for (var (attempt, lastAttempt, finished) = (1, AttemptsMax, 0); ; attempt++)
         {
-            return await RetryAsync(select, create, point, ct);
-        }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound
-            && e.Reason is not (ErrorReason.CollectionNotFound or ErrorReason.DatabaseNotFound))
-        {
-            throw new MiniMilvusException(e.Kind, e.Reason,
-                $"{e.Message}; if data is damaged, `minimilvus repair segments` or `minimilvus repair log` saves the rest", e);
+            var revision = 0L;
+            try
+            {
+                var cut = await CollectionCut.OpenAsync(source with { Files = _staged }, Unfinished, point, time.GetUtcNow(), ct);
+                await DiscardOutdatedAsync(select(cut.Catalog).Select(c => c.Id).Except(cut.Collections.Select(c => c.Id)), ct);
+                await WriteAsync(cut, create, attempt, ct);
+                return cut.Catalog;
+            }
+            catch (MiniMilvusException e) when (revision > 0 && e is { Kind: ErrorKind.Unavailable, Reason: not ErrorReason.DiskFull })
+            {
+                (lastAttempt, finished) = Finished.Count > finished ? (attempt + AttemptsMax, Finished.Count) : (lastAttempt, finished);
+                if (attempt == lastAttempt || (await source.ReadMetadataAsync(ct)).Revision == revision)
+                {
+                    throw;
+                }
+            }
+
+            List<CollectionRecord> Unfinished(CatalogSnapshot catalog)
+            {
+                var aliases = AliasesIn(catalog);
+                revision = catalog.Revision;
+                return select(catalog).FindAll(c => Finished.GetValueOrDefault(c.Id).Names != NamesOf(c, aliases));
+            }
         }
     }
 
@@ -54,44 +66,6 @@ internal sealed class BackupRun(
 
     private static ILookup<CollectionId, string> AliasesIn(CatalogSnapshot catalog) =>
         catalog.Aliases.Values.ToLookup(alias => alias.Collection, alias => alias.Alias);
-
-    private async Task<CatalogSnapshot> RetryAsync(Func<CatalogSnapshot, List<CollectionRecord>> select,
-        Func<CollectionId, ValueTask<IObjectStore>> create, BackupPoint point, CancellationToken ct)
-    {
-        for (var (attempt, lastAttempt, finished) = (1, AttemptsMax, 0); ; attempt++)
-        {
-            var seen = 0L;
-            try
-            {
-                var cut = await CollectionCut.OpenAsync(logs, _staged, LookAsync, Unfinished, point, time.GetUtcNow(), ct);
-                await DiscardOutdatedAsync(select(cut.Catalog).Select(c => c.Id).Except(cut.Collections.Select(c => c.Id)), ct);
-                await WriteAsync(cut, create, attempt, ct);
-                return cut.Catalog;
-            }
-            catch (MiniMilvusException e) when (seen > 0 && e.Reason != ErrorReason.DiskFull
-                && e.Kind is ErrorKind.NotFound or ErrorKind.Corrupted or ErrorKind.Unavailable)
-            {
-                (lastAttempt, finished) = Finished.Count > finished ? (attempt + AttemptsMax, Finished.Count) : (lastAttempt, finished);
-                if (attempt == lastAttempt || (await CatalogAsync(ct)).Revision == seen)
-                {
-                    throw;
-                }
-            }
-
-            async ValueTask<CatalogSnapshot> LookAsync(CancellationToken token)
-            {
-                var catalog = await CatalogAsync(token);
-                seen = catalog.Revision;
-                return catalog;
-            }
-        }
-
-        List<CollectionRecord> Unfinished(CatalogSnapshot catalog)
-        {
-            var aliases = AliasesIn(catalog);
-            return select(catalog).FindAll(c => Finished.GetValueOrDefault(c.Id).Names != NamesOf(c, aliases));
-        }
-    }
 
     private async Task DiscardOutdatedAsync(IEnumerable<CollectionId> kept, CancellationToken ct)
     {
@@ -126,18 +100,11 @@ internal sealed class BackupRun(
             var writer = writers[collection.Id];
             var wasOvertaken = attempt > 1 && collection.Id == cut.Collections[0].Id;
             await (wasOvertaken ? _staged.UpdateAsync(cut.Catalog, collection, writer.Target, ct) : Task.CompletedTask);
-            await foreach (var rows in cut.SealedAsync(collection, ct))
-            {
-                await writer.AddAsync(rows, ct);
-            }
-
+            await cut.ReadSealedAsync(collection, rows => writer.AddAsync(rows, ct), ct);
             await _staged.RetainAsync([], ct);
             var manifest = await writer.FinishAsync(cut, time.GetUtcNow(), ct);
             Finished[collection.Id] = (manifest, NamesOf(collection, aliases));
             await Report(manifest);
         }
     }
-
-    private async ValueTask<CatalogSnapshot> CatalogAsync(CancellationToken ct) =>
-        CatalogSnapshot.Of(await metadata(ct) ?? throw MiniMilvusException.Unavailable("cannot list collections without metadata"));
 }

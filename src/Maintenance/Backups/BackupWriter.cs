@@ -53,6 +53,7 @@ internal sealed class BackupWriter(CollectionRecord collection, IObjectStore tar
             Shards = cut.ShardsOf(collection),
             Segments = [.. _segments],
             HighestAutoId = _highest,
+            Gaps = [.. cut.GapsOf(collection)],
         };
         await target.PutAsync(BackupManifest.Key, new(manifest.Encode()), PutCondition.Always, ct);
         return manifest;

@@ -9,7 +9,6 @@ using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Catalog;
-using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Inspection;
 
 namespace MiniMilvus.Maintenance.Backups;
@@ -26,15 +25,15 @@ internal sealed record SealedRows(SegmentRecord Segment, SegmentReader Reader, R
 /// </summary>
 internal sealed class CollectionCut
 {
-    private readonly LogInspector _logs;
-    private readonly IObjectStore _store;
+    private readonly BackupSource _source;
     private readonly CatalogSnapshot _catalog;
     private readonly List<(LogInspection Log, LogPosition From)> _sources = [];
     private readonly Dictionary<PChannel, LogPosition> _until = [];
     private readonly Dictionary<VChannel, (CollectionRecord Collection, DeletesAtTick Deleted)> _shards = [];
+    private readonly HashSet<(CollectionId Collection, string Text)> _gaps = [];
 
-    private CollectionCut(LogInspector logs, IObjectStore store, CatalogSnapshot catalog, List<CollectionRecord> collections) =>
-        (_logs, _store, _catalog, Collections) = (logs, store, catalog, collections);
+    private CollectionCut(BackupSource source, CatalogSnapshot catalog, List<CollectionRecord> collections) =>
+        (_source, _catalog, Collections) = (source, catalog, collections);
 
     /// <summary>As they were at the tick.</summary>
     public List<CollectionRecord> Collections { get; private set; }
@@ -46,24 +45,37 @@ internal sealed class CollectionCut
     public ImmutableArray<BackupShard> ShardsOf(CollectionRecord collection) =>
         [.. collection.Channels.Select(c => new BackupShard(c, _until[c.PChannel]))];
 
+    /// <summary>Describes the damage that has been skipped so far.</summary>
+    public IEnumerable<string> GapsOf(CollectionRecord collection) =>
+        _source.Gaps.Concat(_gaps.Where(gap => gap.Collection == collection.Id).Select(gap => gap.Text));
+
     /// <exception cref="MiniMilvusException"> Invalid: the point lies where nothing tells any more, or not yet, what was there; NotFound:
-    /// no such entry; Corrupted, Unavailable: not all can be read, by this revision. </exception>
+    /// no such entry; Unavailable: an outage, or the server has deleted data of this revision. </exception>
     public static async ValueTask<CollectionCut> OpenAsync(
-        LogInspector logs, IObjectStore store, Func<CancellationToken, ValueTask<CatalogSnapshot>> catalog,
-        Func<CatalogSnapshot, List<CollectionRecord>> select, BackupPoint point, DateTimeOffset now, CancellationToken ct)
+        BackupSource source, Func<CatalogSnapshot, List<CollectionRecord>> select, BackupPoint point, DateTimeOffset now,
+        CancellationToken ct)
     {
-        // The logs first: what is truncated from then on is persisted in the catalog that is read behind them, also where there is no
-        // checkpoint yet.
-        var inspected = new List<LogInspection>();
-        foreach (var channel in select(await catalog(ct)).SelectMany(c => c.Channels).Select(c => c.PChannel).Distinct())
+        // A write can depend on the catalog, like an insert into a new partition, and the catalog on a write, like the drop of a
+        // partition whose rows were copied. So the tick is chosen around the read of the catalog (D8):
+        //
+        //   last tick ──► CATALOG ──► last tick ──► later catalog
+        //   the minimum               the maximum   lowers the maximum to just before its first change
+        var known = await source.ReadMetadataAsync(ct);
+        var minimum = await source.LastTickAsync(await source.InspectAsync(select(CatalogSnapshot.Of(known)), known, ct), ct);
+        var catalog = CatalogSnapshot.Of(known = await source.ReadMetadataAsync(ct));
+        var cut = new CollectionCut(source, catalog, select(catalog));
+        var inspected = await source.InspectAsync(cut.Collections, known, ct);
+        var maximum = await source.LastTickAsync(inspected, ct);
+        var later = await source.ReadMetadataAsync(ct);
+        maximum = ChangesIn(CatalogSnapshot.Of(later)).Except(ChangesIn(catalog)).Where(change => change > Timestamp.Zero)
+            .Select(change => new Timestamp(change.Value - 1)).Append(maximum).Min();
+        foreach (var (log, begin) in (await source.InspectAsync(cut.Collections, later, ct)).Zip(inspected.Select(l => l.TruncatedUntil)))
         {
-            inspected.Add(await logs.InspectAsync(channel.Name, ct));
+            var shards = cut.Collections.SelectMany(c => c.Channels).Where(c => c.PChannel.Name == log.Name);
+            cut._sources.Add((log, shards.Min(c => catalog.CheckpointOf(c)?.Position ?? begin!.Value)));
         }
 
-        var snapshot = await catalog(ct);
-        var cut = new CollectionCut(logs, store, snapshot, select(snapshot));
-        cut.Begin(inspected);
-        cut.Tick = await cut.FindTickAsync(point, now, ct);
+        cut.Tick = await cut.FindTickAsync(point, Timestamp.Later(minimum, maximum), now, ct);
         var knownFrom = cut.Collections.Select(HistoryStartOf).DefaultIfEmpty().Max();
         if (cut.Tick < knownFrom)
         {
@@ -89,26 +101,29 @@ internal sealed class CollectionCut
     }
 
     /// <summary>Segment by segment; those without a row at the tick are left out.</summary>
-    public async IAsyncEnumerable<SealedRows> SealedAsync(CollectionRecord collection, [EnumeratorCancellation] CancellationToken ct)
+    public async Task ReadSealedAsync(CollectionRecord collection, Func<SealedRows, Task> take, CancellationToken ct)
     {
         var deleted = _shards[collection.Channels[0]].Deleted;
         foreach (var segment in _catalog.SegmentsOf(collection.Id).Values
             .Where(s => s.State == SegmentState.Flushed && s.MinTick <= Tick && Has(collection, s.Partition)))
         {
-            var reader = await SegmentReader.OpenAsync(_store, segment.ManifestPath, ct);
-            if (reader.Manifest.Segment != segment.StoredId || reader.Manifest.Rows != segment.Rows)
+            await SkipDamageAsync(collection.Id, segment.ManifestPath, $"up to {segment.Rows} rows are missing", async () =>
             {
-                throw MiniMilvusException.Corrupted($"{segment.ManifestPath}: expected {segment.Rows} rows of segment {segment.Id}, "
-                    + $"found {reader.Manifest.Rows} of segment {reader.Manifest.Segment}");
-            }
+                var reader = await SegmentReader.OpenAsync(_source.Files, segment.ManifestPath, ct);
+                if (reader.Manifest.Segment != segment.StoredId || reader.Manifest.Rows != segment.Rows)
+                {
+                    throw MiniMilvusException.Corrupted($"{segment.ManifestPath}: expected {segment.Rows} rows of segment {segment.Id}, "
+                        + $"found {reader.Manifest.Rows} of segment {reader.Manifest.Segment}");
+                }
 
-            var ticks = await reader.ReadTicksAsync(ct);
-            var keys = await reader.ReadColumnAsync(reader.Manifest.PrimaryKey, ct);
-            var rows = deleted.RowsLeft(segment.Partition, keys, ticks.Span, segment.RowsUntil.Value);
-            if (rows is not { Length: 0 })
-            {
-                yield return new SealedRows(segment, reader, rows is null ? ticks : rows.Select(r => ticks.Span[r]).ToArray(), rows);
-            }
+                var ticks = await reader.ReadTicksAsync(ct);
+                var keys = await reader.ReadColumnAsync(reader.Manifest.PrimaryKey, ct);
+                var rows = deleted.RowsLeft(segment.Partition, keys, ticks.Span, segment.RowsUntil.Value);
+                if (rows is not { Length: 0 })
+                {
+                    await take(new SealedRows(segment, reader, rows is null ? ticks : rows.Select(r => ticks.Span[r]).ToArray(), rows));
+                }
+            }, ct);
         }
     }
 
@@ -176,33 +191,36 @@ internal sealed class CollectionCut
         CollectionHistory.DroppedAfter(collection, collection.RowsDroppedAt).Concat(collection.Partitions)
             .Where(p => p.State == DdlState.Created).Select(p => p.CreatedAt).DefaultIfEmpty().Min());
 
-    private void Begin(List<LogInspection> inspected)
+    private static IEnumerable<Timestamp> ChangesIn(CatalogSnapshot catalog) => catalog.Collections.Values
+        .Where(c => c.State == DdlState.Created).SelectMany(c => CollectionHistory.ChangesOf(c).Append(c.UpdatedAt))
+        .Concat(catalog.Aliases.Values.Select(alias => alias.CreatedAt));
+
+    /// <summary>An unreadable file is damage only if the catalog still references it. Otherwise the backup must restart.</summary>
+    private async Task SkipDamageAsync(CollectionId collection, string path, string effect, Func<Task> read, CancellationToken ct)
     {
-        foreach (var channel in Collections.SelectMany(c => c.Channels).GroupBy(c => c.PChannel))
+        try
         {
-            var log = inspected.Find(l => l.Name == channel.Key.Name)
-                ?? throw MiniMilvusException.Unavailable($"a collection was created on log '{channel.Key}' during the backup");
-            var begin = log.TruncatedUntil
-                ?? throw MiniMilvusException.Unavailable(
-                    $"log '{log.Name}': expected its start position in the metadata, found no record of it");
-            var from = channel.Select(c => _catalog.CheckpointOf(c)?.Position ?? begin).Aggregate(LogPosition.Min);
-            _sources.Add(
-                begin <= from
-                    ? (log, from)
-                    : throw MiniMilvusException.Unavailable(
-                        $"log '{log.Name}': expected entries from {from} on, found them truncated until {begin}"));
+            await read();
+        }
+        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
+        {
+            if (!ObjectCheck.Named(await _source.ReadMetadataAsync(ct)).Contains(path))
+            {
+                throw MiniMilvusException.Unavailable($"the server replaced a file during the backup: {e.Message}", e);
+            }
+
+            AddGap(collection, effect, e);
         }
     }
 
-    private async ValueTask<Timestamp> FindTickAsync(BackupPoint point, DateTimeOffset now, CancellationToken ct)
+    private void AddGap(CollectionId collection, string effect, MiniMilvusException damage) =>
+        _gaps.Add(_source.SkipsDamage ? (collection, $"{effect}: {damage.Message}") : throw damage);
+
+    private async ValueTask<Timestamp> FindTickAsync(BackupPoint point, Timestamp logged, DateTimeOffset now, CancellationToken ct)
     {
         var segments = Collections.SelectMany(c => _catalog.SegmentsOf(c.Id).Values).ToList();
-        var latest = Collections.Select(CollectionHistory.LastChangeOf).Concat(segments.Select(s => s.MaxTick)).DefaultIfEmpty().Max();
-        foreach (var (log, _) in _sources)
-        {
-            latest = Timestamp.Later(latest, await BackupPoint.LastTickAsync(_logs, log, ct));
-        }
-
+        var latest = Collections.Select(CollectionHistory.LastChangeOf).Concat(segments.Select(s => Timestamp.Later(s.MaxTick, s.PurgedUntil)))
+            .Append(logged).Max();
         foreach (var channel in Collections.SelectMany(c => c.Channels))
         {
             latest = Timestamp.Later(latest, _catalog.CheckpointOf(channel)?.Tick ?? Timestamp.Zero);
@@ -211,7 +229,7 @@ internal sealed class CollectionCut
         var tick = point switch
         {
             BackupPoint.AtTick given => given.Tick,
-            BackupPoint.AtEntry entry => await BackupPoint.TickOfAsync(_logs, LogOf(entry), entry.Position, ct),
+            BackupPoint.AtEntry entry => await BackupPoint.TickOfAsync(_source.Logs, LogOf(entry), entry.Position, ct),
             _ => latest,
         };
         var created = Collections.Select(c => c.CreatedAt).DefaultIfEmpty().Max();
@@ -233,18 +251,18 @@ internal sealed class CollectionCut
     {
         foreach (var (file, deleted) in _shards.SelectMany(s => _catalog.DeleteFilesOf(s.Key).Values, (s, f) => (f, s.Value.Deleted)))
         {
-            var batch = await DeleteFile.ReadAsync(_store, file, ct);
-            for (var i = 0; i < batch.Count; i++)
+            await SkipDamageAsync(file.Collection, file.Path, $"up to {file.Deletes} deletes are missing", async () =>
             {
-                deleted.Add(new PartitionId(batch.Partitions.Span[i]), batch.Keys, i, batch.TickOf(i), batch.BeforeOf(i));
-            }
+                var batch = await DeleteFile.ReadAsync(_source.Files, file, ct);
+                for (var i = 0; i < batch.Count; i++)
+                {
+                    deleted.Add(new PartitionId(batch.Partitions.Span[i]), batch.Keys, i, batch.TickOf(i), batch.BeforeOf(i));
+                }
+            }, ct);
         }
 
-        for (var source = 0; source < _sources.Count; source++)
+        foreach (var (log, from) in _sources)
         {
-            // Anew: it may have grown by a segment since the tick was found.
-            var (log, from) = (await _logs.InspectAsync(_sources[source].Log.Name, ct), _sources[source].From);
-            _sources[source] = (log, from);
             var until = from;
             await foreach (var message in MessagesAsync(log, from, LogPosition.Max, ct))
             {
@@ -265,11 +283,6 @@ internal sealed class CollectionCut
             }
 
             _until[new PChannel(log.Name)] = until;
-            if ((await _logs.InspectAsync(log.Name, ct)).TruncatedUntil is { } begin && begin > from)
-            {
-                throw MiniMilvusException.Unavailable(
-                    $"log '{log.Name}': expected entries from {from} on, found them truncated until {begin} while they were read");
-            }
         }
     }
 
@@ -277,11 +290,18 @@ internal sealed class CollectionCut
     private async IAsyncEnumerable<LogMessage> MessagesAsync(
         LogInspection log, LogPosition from, LogPosition until, [EnumeratorCancellation] CancellationToken ct)
     {
-        await foreach (var (message, _, problem) in new LogReplay(_logs, log).ReadAsync(from, until, ct))
+        var replay = new LogReplay(_source.Logs, log);
+        await foreach (var (message, resumed, problem) in replay.ReadAsync(from, until, ct))
         {
+            if (replay.WasOvertaken)
+            {
+                throw MiniMilvusException.Unavailable($"log '{log.Name}': expected entries from {from} on, found them truncated");
+            }
+
             if (problem is not null)
             {
-                throw MiniMilvusException.Corrupted(problem);
+                _shards.Keys.Where(c => c.PChannel.Name == log.Name && !(_catalog.CheckpointOf(c)?.Position >= resumed)).ToList()
+                    .ForEach(c => AddGap(c.Collection, "inserts or deletes may be missing", MiniMilvusException.Corrupted(problem)));
             }
 
             if (message?.Position >= until)

@@ -9,18 +9,19 @@ namespace MiniMilvus.Maintenance.Backups;
 /// <summary>Backs up every collection, and then the databases, aliases, users and grants of the same catalog revision.</summary>
 internal static class DeploymentBackup
 {
-    /// <returns>IsComplete is false if a collection was left out because it is known to be damaged (D6).</returns>
     public static async Task<(DeploymentManifest Manifest, bool IsComplete)> WriteAsync(
-        Deployment source, IObjectStore target, Func<CollectionId, ValueTask<IObjectStore>> create, Func<BackupManifest, Task> report,
+        Deployment deployment, IObjectStore target, Func<CollectionId, ValueTask<IObjectStore>> create, Func<BackupManifest, Task> report,
         TimeProvider time, CancellationToken ct)
     {
-        var run = new BackupRun(source.Logs, source.Store, source.Metadata.ReadAsync, time) { Report = report };
-        var catalog = await run.RunAsync(
-            catalog => [.. Usable(catalog).Where(c => !IsDamaged(catalog, c))], create, new BackupPoint.Latest(), ct);
-        var damaged = Usable(catalog).Where(c => IsDamaged(catalog, c)).ToList();
+        var source = await BackupSource.OfAsync(deployment, ct);
+        var run = new BackupRun(source, time) { Report = report };
+        var catalog = await run.RunAsync(catalog => [.. Usable(catalog)], create, new BackupPoint.Latest(), ct);
+        var gaps = run.Finished.Values.Select(finished => finished.Manifest).SelectMany(
+            m => m.Gaps.Except(source.Gaps), (m, gap) => $"collection '{m.Collection.Name}' of database '{m.Collection.Database}': {gap}");
         var manifest = new DeploymentManifest
         {
             FormatVersion = BackupManifest.CurrentVersion,
+            Gaps = [.. source.Gaps, .. gaps],
             TakenAt = time.GetUtcNow(),
             Databases = [.. catalog.Databases.Values.OrderBy(database => database.Id)],
             Collections = [.. run.Finished.Keys.OrderBy(id => id.Value)],
@@ -28,13 +29,12 @@ internal static class DeploymentBackup
             Access = catalog.Access,
             LeftOut =
             [
-                .. damaged.Select(c => $"collection '{c.Name}' of database '{c.Database}', whose files are damaged; run doctor"),
                 .. Omissions(catalog).Where(item => item.Count > 0).Select(item => $"{item.What} ({item.Count})"),
                 "idempotency keys, subscription tokens and past states of rows",
             ],
         };
         await target.PutAsync(DeploymentManifest.Key, new(manifest.Encode()), PutCondition.Always, ct);
-        return (manifest, damaged.Count == 0);
+        return (manifest, manifest.Gaps.IsEmpty);
     }
 
     /// <summary>Returns null for the backup of a single collection, and for an unfinished one.</summary>
@@ -45,8 +45,6 @@ internal static class DeploymentBackup
 
     private static IEnumerable<CollectionRecord> Usable(CatalogSnapshot catalog) =>
         catalog.Collections.Values.Where(c => c.State == DdlState.Created).OrderBy(c => c.Id.Value);
-
-    private static bool IsDamaged(CatalogSnapshot catalog, CollectionRecord collection) => collection.Channels.Any(catalog.HasDamage);
 
     private static (string What, int Count)[] Omissions(CatalogSnapshot catalog) =>
     [

@@ -23,7 +23,6 @@ internal sealed class StagedFiles(IObjectStore source) : IObjectStore
         var manifests = catalog.SegmentsOf(collection.Id).Values.Where(s => s.State == SegmentState.Flushed).OrderBy(s => s.Bytes)
             .Select(s => s.ManifestPath).ToList();
         await RetainAsync([.. manifests], ct);
-        MiniMilvusException? missing = null;
         foreach (var manifest in manifests)
         {
             try
@@ -35,15 +34,10 @@ internal sealed class StagedFiles(IObjectStore source) : IObjectStore
                     _copies[key] = target;
                 }
             }
-            catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
+            catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Corrupted)
             {
-                missing = e; // The next attempt needs the other segments too.
+                continue; // The backup meets this error again when it reads the segment. The next attempt needs the other copies too.
             }
-        }
-
-        if (missing is not null)
-        {
-            throw missing;
         }
     }
 

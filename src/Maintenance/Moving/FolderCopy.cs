@@ -10,6 +10,7 @@ using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.Progress;
 using MiniMilvus.Storage.S3;
 using MiniMilvus.Woodpecker.Inspection;
+using MiniMilvus.Woodpecker.Metadata;
 using Mark = MiniMilvus.Storage.DeploymentMark.Mark;
 
 namespace MiniMilvus.Maintenance.Moving;
@@ -59,7 +60,7 @@ internal sealed class FolderCopy(IDisk folder, IObjectStore files, IObjectStore 
             throw MiniMilvusException.Invalid($"import {running.Id} still reads from the folder. Run the server until it has ended");
         }
 
-        if (await InspectorOf(metadata).InspectAllAsync(ct).FirstOrDefaultAsync(LogAsObjects.NeedsLogStores, ct) is { } replicated)
+        if (await InspectorOf(metadata).InspectAllAsync(ct).FirstOrDefaultAsync(NeedsLogStores, ct) is { } replicated)
         {
             throw MiniMilvusException.Invalid(
                 $"log '{replicated.Name}' has segments on log stores. Move the log off them first (docs/replication.md)");
@@ -67,19 +68,17 @@ internal sealed class FolderCopy(IDisk folder, IObjectStore files, IObjectStore 
     }
 
     /// <summary>Reserves the bucket, makes it an exact copy of the folder, and reads every object back.</summary>
-    public async Task CopyAsync(MetaRange metadata, byte[] reservation, CancellationToken ct)
+    /// <returns>The metadata that describes the copy.</returns>
+    public async Task<MetaRange> CopyAsync(MetaRange metadata, byte[] reservation, CancellationToken ct)
     {
-        if (await DeploymentMark.FindAsync(bucket, ct) is not { IsInactive: true })
-        {
-            await bucket.PutAsync(DeploymentMark.ObjectKey, new(reservation), PutCondition.Absent, ct);
-        }
-
+        await ReserveAsync(reservation, ct);
+        var copies = new SealedCopies(InspectorOf(metadata), metadata);
         var earlier = await bucket.ListAsync("", ct).Select(info => info.Key).ToHashSetAsync(cancellationToken: ct);
         var (uploads, objects, bytes, reportedAt) = (new Queue<(Task Done, int Bytes)>(), 0, 0L, time.GetTimestamp());
         var listed = await files.ListAsync("", ct).Where(info => info.Key != DeploymentMark.ObjectKey).ToListAsync(ct);
         try
         {
-            await foreach (var (key, content) in ReadAsync(listed, metadata, ct))
+            await foreach (var (key, content) in ReadAsync(listed, metadata, copies, ct))
             {
                 while (uploads.Count == UploadsMax || uploads.Sum(upload => (long)upload.Bytes) > UploadBytesMax)
                 {
@@ -109,10 +108,13 @@ internal sealed class FolderCopy(IDisk folder, IObjectStore files, IObjectStore 
         }
 
         await output.WriteLineAsync($"copied and verified {objects} objects, {bytes >> 20} MiB");
+        var records = copies.Records.ToDictionary(put => put.Key, put => put.Value);
+        return new([.. metadata.Entries.Select(e => records.TryGetValue(e.Key, out var value) ? e with { Value = value } : Translate(e))],
+            metadata.Revision);
     }
 
     /// <summary>A folder has no cold indexes, so this asks the data node to add them.</summary>
-    public static MetaEntry Translate(MetaEntry entry) =>
+    private static MetaEntry Translate(MetaEntry entry) =>
         CatalogKeys.KindOf(entry.Key) == CatalogKeyKind.Segment
         && CatalogCodec.Segment(entry) is { State: SegmentState.Flushed, Indexes.IsEmpty: false } segment
             ? entry with { Value = CatalogCodec.Encode(segment with { Indexes = [.. segment.Indexes.Select(AwaitingCold)] }) }
@@ -125,6 +127,24 @@ internal sealed class FolderCopy(IDisk folder, IObjectStore files, IObjectStore 
         await files.PutAsync(DeploymentMark.ObjectKey, new(retired.Encode()), PutCondition.Always, ct);
     }
 
+    private async Task ReserveAsync(byte[] reservation, CancellationToken ct)
+    {
+        try
+        {
+            await bucket.PutAsync(DeploymentMark.ObjectKey, new(reservation), PutCondition.Absent, ct);
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict)
+        {
+            await ReadMarkAsync(ct); // Throws unless the mark is that of an earlier attempt, or of this put if its reply was lost.
+        }
+    }
+
+    /// <summary>A sealed segment already consists of objects.</summary>
+    private static IEnumerable<SegmentInspection> UnsealedSegments(LogInspection log) => log.Segments
+        .Where(segment => !log.IsDeleted && segment is { State: not (null or nameof(LogSegmentState.Truncated)), SealedAs: null });
+
+    private static bool NeedsLogStores(LogInspection log) => UnsealedSegments(log).Any(segment => segment.Replicas is not null);
+
     private static SegmentIndexRecord AwaitingCold(SegmentIndexRecord index) => index with { AwaitsCold = true };
 
     private static bool StartsWithAny(string key, params string[] prefixes) =>
@@ -133,7 +153,7 @@ internal sealed class FolderCopy(IDisk folder, IObjectStore files, IObjectStore 
     private LogInspector InspectorOf(MetaRange metadata) => new(new ReadOnlyDisk(folder), _ => new(metadata), MetadataView.ConsumedOf);
 
     private async IAsyncEnumerable<(string Key, ReadOnlyMemory<byte> Content)> ReadAsync(
-        List<ObjectInfo> listed, MetaRange metadata, [EnumeratorCancellation] CancellationToken ct)
+        List<ObjectInfo> listed, MetaRange metadata, SealedCopies copies, [EnumeratorCancellation] CancellationToken ct)
     {
         var needed = ObjectCheck.Named(metadata);
         if (needed.Except(listed.Select(info => info.Key)).FirstOrDefault() is { } missing)
@@ -158,10 +178,10 @@ internal sealed class FolderCopy(IDisk folder, IObjectStore files, IObjectStore 
             yield return (key, content);
         }
 
-        var logs = InspectorOf(metadata);
-        await foreach (var block in logs.InspectAllAsync(ct).SelectMany(log => LogAsObjects.ReadAsync(logs, log, ct)))
+        await foreach (var part in InspectorOf(metadata).InspectAllAsync(ct)
+            .SelectMany(log => UnsealedSegments(log).ToAsyncEnumerable().SelectMany(s => copies.EncodeAsync(log, s, _ => null, ct))))
         {
-            yield return block;
+            yield return part;
         }
     }
 

@@ -85,21 +85,14 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
     private async Task<MetaRange> ExportAsync(IMetaStore source, byte[] reservation, CancellationToken ct)
     {
         var keys = await ReadKeysAsync(source, ct);
-        if (Folder is null)
-        {
-            return keys;
-        }
-
         try
         {
-            await Folder.CopyAsync(keys, reservation, ct);
+            return Folder is null ? keys : await Folder.CopyAsync(keys, reservation, ct);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
         {
             throw MiniMilvusException.Corrupted($"{e.Message}. The folder is still in use; run `minimilvus verify` on it", e);
         }
-
-        return new MetaRange([.. keys.Entries.Select(FolderCopy.Translate)], keys.Revision);
     }
 
     private static async Task CopyAsync(MetaRange keys, IMetaStore target, long id, CancellationToken ct)

@@ -1,3 +1,4 @@
+using MiniMilvus.Core.Time;
 using MiniMilvus.Woodpecker.Inspection;
 
 namespace MiniMilvus.Maintenance.Repair;
@@ -18,11 +19,14 @@ public sealed class LogLoss
     /// <summary>Empty when only headers or footers are damaged.</summary>
     public IReadOnlyList<LostEntries> Entries { get; }
 
-    /// <summary>Why it cannot be repaired, and what to do instead; null when it can.</summary>
+    /// <summary>Why <see cref="LogRepair.RepairAsync"/> cannot repair it, and what to do instead; null when it can.</summary>
     public string? Refusal { get; }
 
     /// <summary>Segments whose files are to be written anew, those without damage first.</summary>
     internal IReadOnlyList<SegmentInspection> Rewritten { get; }
 
     internal LogReconstruction Reconstruction { get; }
+
+    /// <summary>The tick after which all entries are given up.</summary>
+    internal Timestamp CutAfter { get; init; }
 }

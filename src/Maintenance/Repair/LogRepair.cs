@@ -9,6 +9,7 @@ using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Inspection;
+using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Maintenance.Repair;
 
@@ -21,31 +22,23 @@ namespace MiniMilvus.Maintenance.Repair;
 /// <param name="disk">The data folder; null where the logs do not lie in one.</param>
 public sealed class LogRepair(LogInspector logs, Func<CancellationToken, ValueTask<MetaRange?>> metadata, IDisk? disk)
 {
-    /// <summary>Each log that holds damage in a segment that is still needed.</summary>
+    /// <summary>Whether to also give up all entries after the first loss that affects a collection, so that a prefix remains.</summary>
+    internal bool Cuts { get; init; }
+
+    /// <summary>Each log with damage that concerns a server.</summary>
     /// <param name="name">Null = all logs.</param>
     public async IAsyncEnumerable<LogLoss> FindAsync(string? name, [EnumeratorCancellation] CancellationToken ct)
     {
-        var catalog = CatalogSnapshot.Of(await metadata(ct)
-            ?? throw MiniMilvusException.Unavailable("expected metadata to determine which log entries are still needed, found none"));
-        foreach (var log in name is null ? await logs.ListAsync(ct) : [name])
+        var known = await metadata(ct)
+            ?? throw MiniMilvusException.Unavailable("expected metadata to determine which log entries are still needed, found none");
+        foreach (var each in name is null ? await logs.ListAsync(ct) : [name])
         {
-            var found = await logs.InspectAsync(log, ct);
-            var (problems, damaged) = (new List<string>(), new HashSet<long>());
-            foreach (var segment in Needed(found))
+            var log = await logs.InspectAsync(LogKeys.Check(each), known, ct);
+            var damage = await RetainedLog.ReadAsync(logs, log, log.TruncatedUntil ?? default, ct)
+                .Where(stretch => stretch.Kind is StretchKind.Lost or StretchKind.Malformed).ToListAsync(ct);
+            if (damage.Count > 0)
             {
-                await foreach (var block in logs.BlocksAsync(found, segment, payloads: true, ct))
-                {
-                    if (block.Verdict == BlockVerdict.Damaged)
-                    {
-                        problems.Add($"{block.Where}: {block.Problem}");
-                        damaged.Add(segment.Number);
-                    }
-                }
-            }
-
-            if (problems.Count > 0)
-            {
-                yield return await AssessAsync(found, problems, damaged, catalog, ct);
+                yield return await AssessAsync(log, damage, CatalogSnapshot.Of(known), ct);
             }
         }
     }
@@ -60,9 +53,8 @@ public sealed class LogRepair(LogInspector logs, Func<CancellationToken, ValueTa
             throw MiniMilvusException.Invalid(loss.Refusal ?? "expected a data folder, found none");
         }
 
-        // A repair can move segment boundaries across the recovery checkpoint, so the next owner must replay the whole log.
         var objects = await LocalObjectStore.OpenAsync(disk, "objects", ct);
-        await objects.DeleteAsync(ObjectPaths.RecoveryCheckpoint(new PChannel(loss.Log.Name)), ct);
+        await RepairStep.ApplyAsync([new(Consent.Change, "") { Objects = await ForgetAsync(objects, loss, ct) }], null, objects, ct);
         var salvage = new SegmentSalvage(logs, disk);
         foreach (var segment in loss.Rewritten)
         {
@@ -72,60 +64,74 @@ public sealed class LogRepair(LogInspector logs, Func<CancellationToken, ValueTa
         }
     }
 
-    private static IEnumerable<SegmentInspection> Needed(LogInspection log) => log.IsDeleted
-        ? []
-        : log.Segments.Where(s => s.State is not null && !(s.End <= log.TruncatedUntil));
-
-    private async ValueTask<LogLoss> AssessAsync(
-        LogInspection log, List<string> problems, HashSet<long> damaged, CatalogSnapshot catalog, CancellationToken ct)
+    /// <summary>Plans the repair of segments in a bucket or on log stores: sealed copies replace them.</summary>
+    internal static async Task<RepairStep> PlanAsync(RepairSource source, LogLoss loss, CancellationToken ct)
     {
-        var reconstruction = new LogReconstruction(new PChannel(log.Name), catalog);
-        var refusal = disk is null ? "it is stored in a bucket, which this command cannot modify: restore the reported object "
-                + "from a bucket version or a copy"
-            : log.Segments.FirstOrDefault(s => damaged.Contains(s.Number) && (s.Replicas ?? s.SealedAs) is not null) is { } elsewhere
-            ? elsewhere.SealedAs is null
-                ? $"segment {elsewhere.Number} is on log stores, and no reachable store has these entries: start the others"
-                : $"segment {elsewhere.Number} is in the object store: restore the reported object from a copy"
-            : null;
-        if (refusal is not null)
+        var (copies, objects) = (new SealedCopies(source.Logs, source.Metadata), await ForgetAsync(source.Objects, loss, ct));
+        foreach (var segment in loss.Rewritten)
         {
-            return new LogLoss(log, problems, [], refusal, [], reconstruction);
+            await foreach (var (key, content) in copies.EncodeAsync(loss.Log, segment, loss.Reconstruction.Replace, ct))
+            {
+                objects.Add((key, content.ToArray()));
+            }
         }
 
-        var salvage = new SegmentSalvage(logs, disk!);
-        foreach (var segment in Needed(log))
-        {
-            await foreach (var stretch in salvage.ReadAsync(log, segment, ct))
-            {
-                if (stretch.Block is not { } block)
-                {
-                    reconstruction.Lose(stretch.First, stretch.Count);
-                    continue;
-                }
+        var text = $"log '{loss.Log.Name}', segment {string.Join(", ", loss.Rewritten.Select(s => s.Number))}: rewritten as a sealed copy";
+        return new(Consent.DataLoss, text) { Objects = objects, Records = copies.Records };
+    }
 
-                foreach (var entry in block.Entries)
-                {
-                    reconstruction.Take(MessageCodec.Decode(entry.Bytes, entry.Position));
-                }
+    /// <summary>A repair can move segment boundaries across the recovery checkpoint, so the next owner must replay the whole log.</summary>
+    private static Task<List<(string Key, byte[]? Content)>> ForgetAsync(IObjectStore objects, LogLoss loss, CancellationToken ct) =>
+        RepairStep.ForgetAfterAsync(objects, new PChannel(loss.Log.Name), loss.CutAfter, ct);
+
+    private async ValueTask<LogLoss> AssessAsync(LogInspection log, List<LogStretch> damage, CatalogSnapshot catalog, CancellationToken ct)
+    {
+        var reconstruction = new LogReconstruction(new PChannel(log.Name), catalog);
+        var openEnd = damage.Find(stretch => stretch.IsOpenEnded)?.End;
+        var cut = Cuts ? damage.Find(s => s.IsOpenEnded || (s.IsGap && Losing(log, s.End, Timestamp.Max, catalog).Count > 0)) : null;
+        var (needed, last) = (log.Segments.Where(s => s.State is not null && !(s.End <= log.TruncatedUntil)).ToList(), Timestamp.Zero);
+        await foreach (var stretch in needed.ToAsyncEnumerable().SelectMany(s => SegmentSalvage.StretchesAsync(logs, log, s, ct)))
+        {
+            if (stretch.IsGap || stretch.First >= cut?.First)
+            {
+                reconstruction.Lose(stretch.First, stretch.Count);
+                continue;
+            }
+
+            // An empty entry holds the position of one that was damaged after its truncation.
+            foreach (var entry in stretch.Entries.Where(entry => !entry.Bytes.IsEmpty))
+            {
+                var message = MessageCodec.Decode(entry.Bytes, entry.Position);
+                reconstruction.Take(message);
+                last = message.TimeTick;
             }
         }
 
         reconstruction.Conclude();
-        var concerned = reconstruction.GivenUp.Select(g => g.From.Segment).ToHashSet();
-        var rewritten = Needed(log).Where(s => damaged.Contains(s.Number) || concerned.Contains(s.Number))
+        var damaged = damage.Select(stretch => stretch.First.Segment).ToHashSet();
+        var rewritten = needed.Where(s => damaged.Contains(s.Number) || reconstruction.GivenUp.Any(g => g.From.Segment == s.Number))
             .OrderBy(s => damaged.Contains(s.Number)).ToList();
-        refusal = rewritten.Find(s => (s.Replicas ?? s.SealedAs) is not null) is { } other
-            ? $"an incomplete transaction continues in segment {other.Number}, which is stored outside the folder"
-            : null;
-        return new LogLoss(log, problems, Describe(log, reconstruction.GivenUp, catalog), refusal, rewritten, reconstruction);
+        var place = disk is null ? "in a bucket"
+            : rewritten.Find(s => (s.Replicas ?? s.SealedAs) is not null) is not { } other ? null
+            : other.SealedAs is null ? "on log stores" : "in the object store";
+        return new LogLoss(
+            log, [.. damage.SelectMany(stretch => stretch.Blocks).Select(block => $"{block.Where}: {block.Problem}")],
+            Describe(log, reconstruction.GivenUp, openEnd, catalog),
+            place is null ? null : $"it is stored {place}: restore the reported object, or use `minimilvus repair log`",
+            rewritten, reconstruction)
+        {
+            CutAfter = cut is null ? Timestamp.Max : last,
+        };
     }
 
-    private static List<LostEntries> Describe(LogInspection log, IReadOnlyList<FreeEntries> givenUp, CatalogSnapshot catalog)
+    private static List<LostEntries> Describe(
+        LogInspection log, IReadOnlyList<FreeEntries> givenUp, LogPosition? openEnd, CatalogSnapshot catalog)
     {
         var described = new List<LostEntries>();
         foreach (var free in givenUp)
         {
-            var next = new LostEntries(free.From, free.Until, free.IsDamaged, Losing(log, free.Until, free.Before, catalog));
+            var losing = Losing(log, free.Until == openEnd ? LogPosition.Max : free.Until, free.Before, catalog);
+            var next = new LostEntries(free.From, free.Until, free.IsDamaged, losing);
             if (described is [.., var last] && last.Until == next.From && last.IsDamaged == next.IsDamaged
                 && last.Collections.SequenceEqual(next.Collections))
             {

@@ -148,7 +148,7 @@ internal sealed class MetadataRepair(RepairSource source)
         }
 
         _lastTick = Timestamp.Later(_lastTick, last);
-        _outdated.AddRange(await source.ForgetAfterAsync(new PChannel(log.Name), last, ct));
+        _outdated.AddRange(await RepairStep.ForgetAfterAsync(source.Objects, new PChannel(log.Name), last, ct));
         if (newerDdl is { Channel.Collection: var changed })
         {
             _steps.Add(new(Consent.Impossible, $"UNSOUND log '{log.Name}' changes the definition of '{_catalog.Collections[changed].Name}' "

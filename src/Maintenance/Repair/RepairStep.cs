@@ -46,6 +46,22 @@ internal sealed record RepairStep(Consent Needs, string Text)
             await (meta ?? throw new ArgumentNullException(nameof(meta))).TransactAsync([], [.. records], ct);
         }
     }
+
+    /// <summary>
+    /// The changes that make a log's next owner forget what followed a tick. A later file of idempotency keys is emptied, which marks its
+    /// keys as lost: a retry then gets an unknown outcome instead of the result of a lost write (S14).
+    /// </summary>
+    public static async Task<List<(string Key, byte[]? Content)>> ForgetAfterAsync(
+        IObjectStore objects, PChannel log, Timestamp last, CancellationToken ct)
+    {
+        List<(string, byte[]?)> changes = [(ObjectPaths.RecoveryCheckpoint(log), null)];
+        await foreach (var file in objects.ListAsync(ObjectPaths.ReceiptsPrefix(log), ct))
+        {
+            changes.AddRange(ulong.TryParse(file.Key.Split('/')[^1], out var until) && until > last.Value ? [(file.Key, [])] : []);
+        }
+
+        return changes;
+    }
 }
 
 /// <summary>A deployment as a repair plan reads it.</summary>
@@ -65,20 +81,5 @@ internal sealed record RepairSource(MetaRange Metadata, IObjectStore Objects, ID
         }
 
         return this with { Metadata = new([.. entries.Values.OrderBy(e => e.Key, StringComparer.Ordinal)], Metadata.Revision) };
-    }
-
-    /// <summary>
-    /// The changes that make a log's next owner forget what followed a tick. A later file of idempotency keys is emptied, which marks its
-    /// keys as lost: a retry then gets an unknown outcome instead of the result of a lost write (S14).
-    /// </summary>
-    public async Task<List<(string Key, byte[]? Content)>> ForgetAfterAsync(PChannel log, Timestamp last, CancellationToken ct)
-    {
-        List<(string, byte[]?)> changes = [(ObjectPaths.RecoveryCheckpoint(log), null)];
-        await foreach (var file in Objects.ListAsync(ObjectPaths.ReceiptsPrefix(log), ct))
-        {
-            changes.AddRange(ulong.TryParse(file.Key.Split('/')[^1], out var until) && until > last.Value ? [(file.Key, [])] : []);
-        }
-
-        return changes;
     }
 }

@@ -133,23 +133,9 @@ internal sealed class SegmentRepair(RepairSource source)
     private async Task<bool> IsInLogAsync(VChannel shard, LogPosition from, LogPosition until, CancellationToken ct)
     {
         var log = await source.Logs.InspectAsync(shard.PChannel.Name, ct);
-        if (!(log.TruncatedUntil <= from) || log.Segments.Any(s => s.Number == until.Segment && s.End < until))
-        {
-            return false;
-        }
-
-        foreach (var segment in log.Segments.Where(s => s.Number >= from.Segment && s.Number <= until.Segment))
-        {
-            await foreach (var block in source.Logs.BlocksAsync(log, segment, payloads: true, ct))
-            {
-                if ((block.Verdict == BlockVerdict.Damaged && block.First < until) || block.Entries.Any(IsReplaced))
-                {
-                    return false;
-                }
-            }
-        }
-
-        return true;
+        return log.TruncatedUntil <= from && !log.Segments.Any(s => s.Number == until.Segment && s.End < until)
+            && !await RetainedLog.ReadAsync(source.Logs, log, from, ct).TakeWhile(stretch => stretch.First < until)
+                .AnyAsync(stretch => stretch.IsGap || stretch.Entries.Any(IsReplaced), ct);
 
         bool IsReplaced(LogEntry entry) => entry.Position >= from && entry.Position < until
             && MessageCodec.Decode(entry.Bytes, entry.Position).Body is TimeTickBody { ReplacesLostEntry: true };

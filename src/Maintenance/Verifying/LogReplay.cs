@@ -28,15 +28,17 @@ internal sealed class LogReplay(LogInspector inspector, LogInspection log)
     private string? _problem;
     private bool _isLost = true;
 
+    /// <summary>Whether a problem was no damage, because the log has been truncated past it.</summary>
+    public bool WasOvertaken { get; private set; }
+
     /// <summary>
     /// From the first place at or above <paramref name="from"/> where no transaction is open, to the first at or above
     /// <paramref name="until"/>, or to the log's end.
     /// </summary>
     public async IAsyncEnumerable<Replayed> ReadAsync(LogPosition from, LogPosition until, [EnumeratorCancellation] CancellationToken ct)
     {
-        _next = from;
         var delivered = new List<Replayed>();
-        await foreach (var entry in EntriesAsync(from, ct))
+        await foreach (var entry in RetainedLog.ReadAsync(inspector, log, from, ct).SelectMany(EntriesOf).Where(e => e.Position >= from))
         {
             Take(entry, delivered);
             foreach (var replayed in delivered)
@@ -61,55 +63,19 @@ internal sealed class LogReplay(LogInspector inspector, LogInspection log)
         }
     }
 
-    private async IAsyncEnumerable<LogEntry> EntriesAsync(LogPosition from, [EnumeratorCancellation] CancellationToken ct)
+    private IEnumerable<LogEntry> EntriesOf(LogStretch stretch)
     {
-        var expected = (long?)null;
-        foreach (var segment in log.Segments.Where(s => s.Number >= from.Segment && !(s.End <= from)))
+        if (stretch.IsGap)
         {
-            if (segment.Number != (expected ?? segment.Number))
-            {
-                Lose($"log '{log.Name}': expected segment {expected}, found segment {segment.Number}");
-            }
-
-            expected = segment.Number + 1;
-            if (segment.End?.Entry == 0)
-            {
-                continue; // Its writer stopped before the first append, or a repair discarded all of it.
-            }
-
-            await foreach (var block in inspector.BlocksAsync(log, segment, payloads: true, ct))
-            {
-                if (block.Verdict == BlockVerdict.Damaged)
-                {
-                    Lose($"{block.Where}: {block.Problem}");
-                }
-
-                // Above the decided end lies what no reader sees (W4).
-                foreach (var entry in block.Entries.Where(e => e.Position >= from && !(e.Position >= segment.End)))
-                {
-                    yield return entry;
-                }
-
-                if (block.First.Entry + block.EntryCount >= segment.End?.Entry)
-                {
-                    break; // A repair leaves the damaged blocks in place beyond the recorded end.
-                }
-            }
-
-            if (segment.End > _next)
-            {
-                Lose($"log '{log.Name}', segment {segment.Number}: expected entries up to {segment.End}, found them up to {_next}");
-            }
+            WasOvertaken |= stretch.Kind == StretchKind.Unneeded;
+            Lose(stretch.Problem);
         }
+
+        return stretch.Entries;
     }
 
     private void Take(LogEntry entry, List<Replayed> deliver)
     {
-        if (entry.Position != _next && (entry.Position.Entry > 0 || entry.Position.Segment <= _next.Segment))
-        {
-            Lose($"log '{log.Name}': expected entry {_next}, found {entry.Position}");
-        }
-
         _next = entry.Position.Next;
         if (Decode(entry) is not { } message)
         {

@@ -36,15 +36,23 @@ public sealed class Verification(LogInspector logs, ObjectCheck objects)
             foreach (var segment in log.Segments)
             {
                 Segments++;
-                await foreach (var block in logs.BlocksAsync(log, segment, payloads: true, ct))
+                await foreach (var stretch in RetainedLog.ReadAsync(logs, log, segment, payloads: true, ct))
                 {
-                    (Blocks, Entries) = (Blocks + 1, Entries + block.Entries.Count);
-                    TornTails += block.Verdict == BlockVerdict.TornTail ? 1 : 0;
-                    var problem = block.Verdict == BlockVerdict.Damaged ? $"{block.Where}: {block.Problem}" : null;
-                    yield return problem is not null && IsTruncated(log, segment, block)
-                        ? new Verified(block.PayloadBytes, null,
-                            Note: $"{problem}; the log is truncated until {log.TruncatedUntil}: these bytes are no longer needed")
-                        : new Verified(block.PayloadBytes, problem);
+                    foreach (var block in stretch.Blocks)
+                    {
+                        (Blocks, Entries) = (Blocks + 1, Entries + block.Entries.Count);
+                        TornTails += block.Verdict == BlockVerdict.TornTail ? 1 : 0;
+                        var problem = block.Verdict == BlockVerdict.Damaged ? $"{block.Where}: {block.Problem}" : null;
+                        yield return problem is not null && stretch.Kind == StretchKind.Unneeded
+                            ? new Verified(block.PayloadBytes, null, Note: $"{problem}; " + (stretch.First >= segment.End
+                                ? $"the segment ends at {segment.End}" : $"the log is truncated until {log.TruncatedUntil}")
+                                + ": these bytes are no longer needed")
+                            : new Verified(block.PayloadBytes, problem);
+                        foreach (var replica in segment.End <= log.TruncatedUntil ? [] : block.BadReplicas)
+                        {
+                            yield return new(0, $"log '{log.Name}', segment {segment.Number}: {replica}") { IsRedundant = true };
+                        }
+                    }
                 }
             }
         }
@@ -55,12 +63,4 @@ public sealed class Verification(LogInspector logs, ObjectCheck objects)
             yield return new Verified(found.Bytes, found.Problem, found.Key);
         }
     }
-
-    /// <summary>
-    /// Whether readers pass the block over: by its header, which verifies, or because they need nothing of the segment. Behind a damaged
-    /// header they do not find the next one.
-    /// </summary>
-    private static bool IsTruncated(LogInspection log, SegmentInspection segment, BlockInspection block) =>
-        segment.End <= log.TruncatedUntil
-            || (block.EntryCount > 0 && block.First with { Entry = block.First.Entry + block.EntryCount } <= log.TruncatedUntil);
 }

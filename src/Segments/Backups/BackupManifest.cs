@@ -17,6 +17,9 @@ public sealed record BackupManifest
 {
     public const int CurrentVersion = 1;
 
+    /// <summary>Releases that would not report the gaps reject this version.</summary>
+    internal const int VersionWithGaps = 2;
+
     /// <summary>The key of the manifest; everything else is named by it.</summary>
     public const string Key = "backup.json";
 
@@ -37,16 +40,24 @@ public sealed record BackupManifest
     /// </summary>
     public required long HighestAutoId { get; init; }
 
+    /// <summary>What the backup lacks because its source was damaged, as text for the operator.</summary>
+    internal ImmutableArray<string> Gaps { get => StoredGaps ?? []; init => StoredGaps = value.IsEmpty ? null : value; }
+
+    [JsonInclude, JsonPropertyName(nameof(Gaps)), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal ImmutableArray<string>? StoredGaps { get; set; }
+
     [JsonIgnore]
     public long Rows => Segments.Sum(s => (long)s.Rows);
 
     /// <summary>JSON whose last property is the checksum of all that stands before it.</summary>
-    public byte[] Encode() => ManifestChecksum.Append(JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupManifest));
+    public byte[] Encode() => ManifestChecksum.Append(JsonSerializer.SerializeToUtf8Bytes(
+        Gaps.IsEmpty ? this : this with { FormatVersion = VersionWithGaps }, BackupJson.Default.BackupManifest));
 
     public static BackupManifest Decode(ReadOnlySpan<byte> json, string name) =>
-        Decode(json, name, BackupJson.Default.BackupManifest, manifest => manifest.FormatVersion);
+        Decode(json, name, BackupJson.Default.BackupManifest, manifest => (manifest.FormatVersion, manifest.StoredGaps));
 
-    internal static T Decode<T>(ReadOnlySpan<byte> json, string name, JsonTypeInfo<T> type, Func<T, int> versionOf)
+    internal static T Decode<T>(ReadOnlySpan<byte> json, string name, JsonTypeInfo<T> type,
+        Func<T, (int Version, ImmutableArray<string>? Gaps)> read)
     {
         if (!ManifestChecksum.Require(json, name))
         {
@@ -58,10 +69,10 @@ public sealed record BackupManifest
         {
             var manifest = JsonSerializer.Deserialize(json, type)
                 ?? throw MiniMilvusException.Corrupted($"{name}: expected a backup's manifest, found null");
-            return versionOf(manifest) == CurrentVersion
+            return read(manifest) is (CurrentVersion, null) or (VersionWithGaps, not null)
                 ? manifest
                 : throw MiniMilvusException.Corrupted($"{name}: expected a backup of version {CurrentVersion}, "
-                    + $"found version {versionOf(manifest)}; upgrade MiniMilvus to read it");
+                    + $"found version {read(manifest).Version}; upgrade MiniMilvus to read it");
         }
         catch (Exception e) when (e is JsonException or NotSupportedException or ArgumentException or InvalidOperationException)
         {

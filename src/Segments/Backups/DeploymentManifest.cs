@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 
@@ -22,8 +23,19 @@ internal sealed record DeploymentManifest
     /// <summary>What the source had and the backup lacks, as text for the operator.</summary>
     public required ImmutableArray<string> LeftOut { get; init; }
 
-    public byte[] Encode() => ManifestChecksum.Append(JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.DeploymentManifest));
+    /// <summary>What damage has kept out of the backup. Release 0.7.0 recorded that in <see cref="LeftOut"/>.</summary>
+    internal ImmutableArray<string> Gaps
+    {
+        get => StoredGaps ?? [.. LeftOut.Where(line => line.EndsWith("whose files are damaged; run doctor", StringComparison.Ordinal))];
+        init => StoredGaps = value.IsEmpty ? null : value;
+    }
+
+    [JsonPropertyName(nameof(Gaps)), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<string>? StoredGaps { get; init; }
+
+    public byte[] Encode() => ManifestChecksum.Append(JsonSerializer.SerializeToUtf8Bytes(
+        StoredGaps is null ? this : this with { FormatVersion = BackupManifest.VersionWithGaps }, BackupJson.Default.DeploymentManifest));
 
     public static DeploymentManifest Decode(ReadOnlySpan<byte> json) =>
-        BackupManifest.Decode(json, Key, BackupJson.Default.DeploymentManifest, manifest => manifest.FormatVersion);
+        BackupManifest.Decode(json, Key, BackupJson.Default.DeploymentManifest, manifest => (manifest.FormatVersion, manifest.StoredGaps));
 }

@@ -25,5 +25,14 @@ public sealed record BlockInspection(
     /// <summary>The block's location for use in messages: log, segment, block number, and offset or object key.</summary>
     public string Where => FormattableString.Invariant($"log '{Log}', segment {Segment}, block {Number}, {Location}");
 
+    /// <summary>Describes the log stores whose copy of this block, or of what precedes it, is damaged.</summary>
+    internal IReadOnlyList<string> BadReplicas { get; init; } = [];
+
+    internal LogPosition End => First with { Entry = First.Entry + EntryCount };
+
     private string Location => Key is null ? $"offset {Offset}" : Offset == 0 ? $"object {Key}" : $"offset {Offset} of object {Key}";
+
+    /// <summary>Damage that has no stored bytes to show.</summary>
+    internal static BlockInspection Missing(string log, LogPosition at, string problem) =>
+        new(log, at.Segment, 0, 0, BlockVerdict.Damaged, problem, IsFooter: false, 0, at, 0, 0, LogPosition.Beginning, default, []);
 }

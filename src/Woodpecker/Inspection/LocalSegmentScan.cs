@@ -25,10 +25,11 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
         {
             await AdvanceConfirmedAsync(ct);
             var isUnreadable = file.FindUnreadableOffset(0, SegmentHeader.Bytes) is not null;
-            var isDamaged = isUnreadable || _confirmed > new LogPosition(segment, 0);
-            yield return await DescribeAsync(default, isDamaged ? BlockVerdict.Damaged : BlockVerdict.TornTail,
+            var isDamaged = isUnreadable || _confirmed > new LogPosition(segment, 0)
+                || (await _reader.HasEntriesAheadAsync(ct) && !await _reader.HasHeaderAsync(ct));
+            yield return Describe(default, isDamaged ? BlockVerdict.Damaged : BlockVerdict.TornTail,
                 isUnreadable ? "the disk cannot read the header of the segment's file" : "the header of the segment's file is corrupt",
-                offset: 0, ct);
+                offset: 0);
             if (!isDamaged)
             {
                 yield break;
@@ -40,7 +41,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
             var (number, offset, read) = await NextAsync(ct);
             if (read.Kind is BlockReadKind.Block or BlockReadKind.Skipped or BlockReadKind.Footer)
             {
-                yield return await DescribeAsync(read, BlockVerdict.Intact, null, offset, ct) with { Number = number };
+                yield return Describe(read, BlockVerdict.Intact, null, offset) with { Number = number };
                 if (read.Kind == BlockReadKind.Footer)
                 {
                     yield break;
@@ -58,23 +59,23 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
                 : read.Kind == BlockReadKind.NotYet ? "zeros or the end of the file" : "corrupt bytes";
             if (_confirmed > next)
             {
-                yield return await DescribeAsync(read, BlockVerdict.Damaged,
-                    $"expected entry {next.Entry}, found {found}; entries below {_confirmed} had been confirmed", offset, ct);
+                yield return Describe(read, BlockVerdict.Damaged,
+                    $"expected entry {next.Entry}, found {found}; entries below {_confirmed} had been confirmed", offset);
             }
             else if (request.IsFinished)
             {
-                yield return await DescribeAsync(
-                    read, BlockVerdict.Damaged, $"expected a block or the footer, found {found}; the segment was finished", offset, ct);
+                yield return Describe(
+                    read, BlockVerdict.Damaged, $"expected a block or the footer, found {found}; the segment was finished", offset);
             }
             else if (badOffset is not null)
             {
-                yield return await DescribeAsync(
-                    read, BlockVerdict.Damaged, $"expected entry {next.Entry} or nothing, found {found}", offset, ct);
+                yield return Describe(
+                    read, BlockVerdict.Damaged, $"expected entry {next.Entry} or nothing, found {found}", offset);
             }
             else if (read.Kind == BlockReadKind.Bad)
             {
-                yield return await DescribeAsync(
-                    read, BlockVerdict.TornTail, "the block is corrupt, and there is no evidence that it was confirmed", offset, ct);
+                yield return Describe(
+                    read, BlockVerdict.TornTail, "the block is corrupt, and there is no evidence that it was confirmed", offset);
             }
 
             if (_confirmed <= next || !await _reader.SkipDamageAsync(ct))
@@ -110,11 +111,8 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
         _confirmed = confirmedAhead > _confirmed ? confirmedAhead : _confirmed;
     }
 
-    private async ValueTask<BlockInspection> DescribeAsync(
-        BlockRead read, BlockVerdict verdict, string? problem, long offset, CancellationToken ct)
+    private BlockInspection Describe(BlockRead read, BlockVerdict verdict, string? problem, long offset)
     {
-        var bytes = new byte[BlockHeader.Bytes];
-        var count = await file.ReadAtAsync(offset, bytes, ct);
         var header = read.Header;
         var hasHeader = header.Type is BlockType.Data or BlockType.Footer && header.Segment == segment;
         return new BlockInspection(
@@ -122,7 +120,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
             PayloadBytes: hasHeader ? header.PayloadBytes : 0,
             First: hasHeader ? header.First : new LogPosition(segment, _reader.NextEntry),
             EntryCount: hasHeader ? header.EntryCount : 0,
-            header.Epoch, header.Confirmed, Header: bytes.AsMemory(0, count),
+            header.Epoch, header.Confirmed, Header: _reader.HeaderBytes.ToArray(),
             Entries: read.Block is { } block ? [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])] : []);
     }
 }

@@ -76,67 +76,51 @@ public sealed class LogInspector
 
     /// <summary>Summarizes a log without reading payloads. Throws NotFound if it has neither metadata nor stored data.</summary>
     public async ValueTask<LogInspection> InspectAsync(string log, CancellationToken ct) =>
-        await TryInspectAsync(LogKeys.Check(log), await _readMetadata(ct), ct)
-            ?? throw MiniMilvusException.NotFound(ErrorReason.ChannelNotFound, $"log '{log}' does not exist");
+        await InspectAsync(LogKeys.Check(log), await _readMetadata(ct), ct);
 
     /// <summary>Returns a segment's blocks in order, continuing past damage, up to the footer, torn tail or end of data.</summary>
     /// <param name="payloads">False reads only headers, which is faster but neither verifies nor returns payloads.</param>
-    public async IAsyncEnumerable<BlockInspection> BlocksAsync(
-        LogInspection log, SegmentInspection segment, bool payloads, [EnumeratorCancellation] CancellationToken ct)
+    public IAsyncEnumerable<BlockInspection> BlocksAsync(
+        LogInspection log, SegmentInspection segment, bool payloads, CancellationToken ct) =>
+        RetainedLog.ReadAsync(this, log, segment, payloads, ct).SelectMany(stretch => stretch.Blocks);
+
+    internal async ValueTask<LogInspection> InspectAsync(string log, MetaRange? snapshot, CancellationToken ct) =>
+        await TryInspectAsync(log, snapshot, ct)
+            ?? throw MiniMilvusException.NotFound(ErrorReason.ChannelNotFound, $"log '{log}' does not exist");
+
+    internal async IAsyncEnumerable<BlockInspection> ScanAsync(
+        LogInspection log, SegmentInspection segment, LogPosition confirmed, bool payloads, [EnumeratorCancellation] CancellationToken ct)
     {
         // Require a footer only if a later segment exists. The metadata may mark a segment completed before its footer is durable.
         var isFinished = log.Segments.Any(s => s.Number > segment.Number);
-        var confirmed = segment.End ?? (log.Confirmed.Segment == segment.Number ? log.Confirmed : LogPosition.Beginning);
-        var scan = await _storage.OpenAsync(log.Name, segment.Number,
+        await using var scan = await _storage.OpenAsync(log.Name, segment.Number,
             new ScanRequest(confirmed, isFinished, payloads, segment.State is not null, segment.SealedAs, segment.Replicas), ct);
-        if (scan is null)
+        await foreach (var block in scan?.ReadAsync(ct) ?? AsyncEnumerable.Empty<BlockInspection>())
         {
-            if (segment.SealedAs is null && await ReloadIfSealedAsync(log, segment, ct) is { } sealedSegment)
-            {
-                await foreach (var block in BlocksAsync(log, sealedSegment, payloads, ct))
-                {
-                    yield return block;
-                }
-            }
-            else if (confirmed.Entry > 0 && !await IsDiscardedAsync(log, segment, ct))
-            {
-                yield return new BlockInspection(
-                    log.Name, segment.Number, Number: 0, Offset: 0, BlockVerdict.Damaged,
-                    $"expected {_storage.SegmentStorageName}, found none; metadata says {segment.State}, "
-                    + $"and entries below {confirmed} had been confirmed",
-                    IsFooter: false, PayloadBytes: 0, First: new LogPosition(segment.Number, 0), EntryCount: 0, Epoch: 0,
-                    Confirmed: LogPosition.Beginning, Header: default, Entries: []);
-            }
+            yield return block;
+        }
+    }
 
-            yield break;
+    internal BlockInspection DescribeAbsence(LogInspection log, SegmentInspection segment, LogPosition from, LogPosition until) =>
+        BlockInspection.Missing(log.Name, from, $"expected {(from.Entry == 0 ? _storage.SegmentStorageName : $"entry {from.Entry}")}, "
+            + $"found none; metadata says {segment.State}, and entries below {until} had been confirmed");
+
+    /// <summary>Reads the truncation point and a segment's record again. The segment is null if it has been deleted.</summary>
+    internal async ValueTask<(LogInspection Log, SegmentInspection? Segment)> RefreshAsync(
+        LogInspection log, SegmentInspection segment, CancellationToken ct)
+    {
+        if (await _readMetadata(ct) is not { } snapshot)
+        {
+            return log.TruncatedUntil is null
+                ? (log, (await _storage.ListSegmentsAsync(log.Name, ct))?.ContainsKey(segment.Number) == true ? segment : null)
+                : throw MiniMilvusException.Unavailable($"log '{log.Name}': the metadata became unavailable while the log was read");
         }
 
-        await using (scan)
-        {
-            await foreach (var block in scan.ReadAsync(ct))
-            {
-                if (block.Verdict == BlockVerdict.Damaged && block.Header.IsEmpty)
-                {
-                    if (await IsDiscardedAsync(log, segment, ct))
-                    {
-                        yield break; // Truncated or deleted during the scan.
-                    }
-
-                    if (segment.SealedAs is null && await ReloadIfSealedAsync(log, segment, ct) is { } sealedSegment)
-                    {
-                        // Compaction deleted the original blocks during the scan. Read the sealed copy instead.
-                        await foreach (var sealedBlock in BlocksAsync(log, sealedSegment, payloads, ct))
-                        {
-                            yield return sealedBlock;
-                        }
-
-                        yield break;
-                    }
-                }
-
-                yield return block;
-            }
-        }
+        var records = LogRecords.Of(log.Name, snapshot);
+        return records.Log is null or { Deleted: true } ? (log, log.TruncatedUntil is null ? segment : null)
+            : (log with { TruncatedUntil = records.Log.TruncatedUntil }, records.Segments.GetValueOrDefault(segment.Number) is { } now
+                ? segment with { End = now.State == LogSegmentState.Active ? null : now.End, SealedAs = now.SealedAs }
+                : segment.Number > records.Log.TruncatedUntil.Segment ? segment : null);
     }
 
     private static ReplicatedInspectionSource CreateReplicatedSource(
@@ -191,31 +175,6 @@ public sealed class LogInspector
             log, records.Log?.Epoch, records.Log?.WriterId, records.Log?.Deleted ?? false, records.Log?.TruncatedUntil, confirmed, found,
             [.. problems.OfType<string>()]) { LockTerm = records.Lock?.Epoch, Readers = records.Readers };
     }
-
-    /// <summary>Whether a truncation or deletion, possibly a concurrent one, explains the missing data.</summary>
-    private async ValueTask<bool> IsDiscardedAsync(LogInspection log, SegmentInspection segment, CancellationToken ct)
-    {
-        if (segment.State == nameof(LogSegmentState.Truncated) || segment.End <= log.TruncatedUntil || log.IsDeleted)
-        {
-            return true;
-        }
-
-        if (await _readMetadata(ct) is not { } snapshot)
-        {
-            return await _storage.ListSegmentsAsync(log.Name, ct) is not { } storedSizes || !storedSizes.ContainsKey(segment.Number);
-        }
-
-        var records = LogRecords.Of(log.Name, snapshot);
-        return records.Log is null or { Deleted: true } || !records.Segments.TryGetValue(segment.Number, out var current)
-            || (current.State != LogSegmentState.Active && current.End <= records.Log.TruncatedUntil);
-    }
-
-    /// <summary>Returns the updated segment if it has been sealed in the meantime, otherwise null.</summary>
-    private async ValueTask<SegmentInspection?> ReloadIfSealedAsync(LogInspection log, SegmentInspection segment, CancellationToken ct) =>
-        await _readMetadata(ct) is { } snapshot && LogRecords.Of(log.Name, snapshot).Segments.TryGetValue(segment.Number, out var current)
-            && current.SealedAs is { } name
-            ? segment with { State = current.State.ToString(), End = current.End, SealedAs = name }
-            : null;
 
     /// <summary>Reads the confirmed position from the block headers of the newest segment that records one.</summary>
     private async ValueTask<LogPosition> ReadNewestConfirmedAsync(

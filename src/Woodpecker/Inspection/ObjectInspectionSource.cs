@@ -58,11 +58,16 @@ internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptio
         if (request.SealedAs is { } name)
         {
             var key = LogObjectKeys.SealedIndex(log, segment, name);
-            return await TryGetAsync(key, ct) is not { } bytes
-                ? new LostIndexScan(log, segment, key, "expected an index, found no object", default)
-                : TryDecode(bytes, log, segment, key, out var problem) is { } index
-                    ? new SealedSegmentScan(this, log, index, name, bytes, request, listing.PartsOf(name))
-                : new LostIndexScan(log, segment, key, problem!, bytes);
+            var bytes = await TryGetAsync(key, ct);
+            var problem = "expected an index, found no object";
+            return bytes is not null && TryDecode(bytes.Value, log, segment, key, out problem) is { } index
+                ? new SealedSegmentScan(this, log, index, name, bytes.Value, request, listing.PartsOf(name))
+                : new LostIndex(BlockInspection.Missing(log, new(segment, 0), problem!) with
+                {
+                    Key = key,
+                    IsFooter = true,
+                    Header = bytes is { } found ? found[..Math.Min(found.Length, BlockHeader.Bytes)] : default,
+                });
         }
 
         if (!request.HasMetadata && await listing.FindCompleteCopyAsync(this, ct) is { } copy)
@@ -129,5 +134,13 @@ internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptio
             problem = e.Message;
             return null;
         }
+    }
+
+    /// <summary>Without its index, the blocks of a sealed segment cannot be located.</summary>
+    private sealed class LostIndex(BlockInspection index) : ISegmentScan
+    {
+        public IAsyncEnumerable<BlockInspection> ReadAsync(CancellationToken ct) => AsyncEnumerable.Repeat(index, 1);
+
+        public ValueTask DisposeAsync() => default;
     }
 }

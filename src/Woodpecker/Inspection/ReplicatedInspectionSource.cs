@@ -54,26 +54,10 @@ internal sealed class ReplicatedInspectionSource(
         return size;
     }
 
-    /// <summary>
-    /// Opens the segment wherever it is stored. A replica without a footer is not damaged: a takeover records the segment's end in the
-    /// metadata, and writes the footer only on a best-effort basis.
-    /// </summary>
-    public ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct)
-    {
-        if (request.SealedAs is not null)
-        {
-            return objects.OpenAsync(log, segment, request, ct);
-        }
-
-        if (request.Replicas is null)
-        {
-            return unreplicated.OpenAsync(log, segment, request, ct);
-        }
-
-        var id = new ReplicaId(log, segment);
-        var file = new ReplicaUnionFile(ReplicaSet.Parse(log, segment, request.Replicas), id, _health) { IsFinal = true };
-        return new(new LocalSegmentScan(new BadSectorFile(file, isRemote: true), log, segment, request with { IsFinished = false }));
-    }
+    public ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct) =>
+        request.SealedAs is not null ? objects.OpenAsync(log, segment, request, ct)
+        : request.Replicas is null ? unreplicated.OpenAsync(log, segment, request, ct)
+        : new(new ReplicatedScan(ReplicaSet.Parse(log, segment, request.Replicas), new(log, segment), request, _health));
 
     public async ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct)
     {

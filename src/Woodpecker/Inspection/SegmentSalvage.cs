@@ -27,37 +27,8 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
     private const int CopyBufferBytes = 1024 * 1024;
 
     /// <summary>Returns the surviving and lost ranges in order, up to the segment's end or the confirmed position.</summary>
-    public async IAsyncEnumerable<SalvagedStretch> ReadAsync(
-        LogInspection log, SegmentInspection segment, [EnumeratorCancellation] CancellationToken ct)
-    {
-        var next = new LogPosition(segment.Number, 0);
-        await foreach (var block in logs.BlocksAsync(log, segment, payloads: true, ct))
-        {
-            if (block.Verdict != BlockVerdict.Intact || (!block.IsFooter && block.First >= segment.End))
-            {
-                RequireNoLaterVersion(block);
-                continue;
-            }
-
-            if (block.First > next)
-            {
-                yield return LostRange(next, block.First);
-                next = block.First;
-            }
-
-            if (block.EntryCount > 0)
-            {
-                yield return new SalvagedStretch(next, block.EntryCount, block);
-                next = next with { Entry = next.Entry + block.EntryCount };
-            }
-        }
-
-        var confirmedEnd = segment.End ?? log.Confirmed;
-        if (confirmedEnd.Segment == segment.Number && confirmedEnd > next)
-        {
-            yield return LostRange(next, confirmedEnd);
-        }
-    }
+    public IAsyncEnumerable<SalvagedStretch> ReadAsync(LogInspection log, SegmentInspection segment, CancellationToken ct) =>
+        StretchesAsync(logs, log, segment, ct).Select(s => new SalvagedStretch(s.First, s.Count, s.IsGap ? null : s.Blocks[0]));
 
     /// <summary>Replaces the segment's file with a repaired one, and keeps a backup of the damaged file.</summary>
     /// <param name="replace">
@@ -103,17 +74,49 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         }
     }
 
-    private static void RequireNoLaterVersion(BlockInspection block)
+    /// <summary>The stretches that have entries.</summary>
+    internal static IAsyncEnumerable<LogStretch> StretchesAsync(
+        LogInspector logs, LogInspection log, SegmentInspection segment, CancellationToken ct) =>
+        RetainedLog.ReadAsync(logs, log, segment, payloads: true, ct).Select(RequireNoLaterVersion).Where(stretch => stretch.Count > 0);
+
+    /// <summary>Encodes a segment's entries again. Throws Corrupted if a needed one is lost and has no replacement.</summary>
+    internal static async IAsyncEnumerable<EncodedBlock> EncodeAsync(
+        LogInspector logs, LogInspection log, SegmentInspection segment, Func<LogPosition, byte[]?> replace,
+        [EnumeratorCancellation] CancellationToken ct)
     {
-        if ((SegmentHeader.LaterVersion(block.Header.Span, block.Log)
-            ?? BlockHeader.LaterVersion(block.Header.Span, block.Log, block.Offset)) is { } version)
+        var (next, confirmed) = (new LogPosition(segment.Number, 0), LogPosition.Beginning);
+        await foreach (var stretch in StretchesAsync(logs, log, segment, ct))
         {
-            throw MiniMilvusException.Corrupted(
-                $"{block.Where}: expected version {BlockHeader.Version}, found version {version}: a later release wrote this");
+            confirmed = stretch.IsGap ? confirmed : stretch.Blocks[0].Confirmed;
+            var stored = stretch.Entries.ToList();
+            foreach (var chunk in Enumerable.Range(0, (int)stretch.Count).Chunk(stretch.IsGap ? PlaceholdersPerBlock : stored.Count))
+            {
+                // No reader needs truncated entries, so empty ones can hold their positions.
+                var entries = Array.ConvertAll(chunk, i => replace(new(segment.Number, stretch.First.Entry + i)) is { } other ? other
+                    : stretch.Kind == StretchKind.Lost ? throw MiniMilvusException.Corrupted(stretch.Problem)
+                    : stretch.IsGap ? ReadOnlyMemory<byte>.Empty : stored[i].Bytes);
+                var block = EncodedBlock.Encode(entries, 0, entries.Length, next, segment.Epoch!.Value, confirmed);
+                next = block.Header.End;
+                yield return block;
+                block.Recycle();
+            }
         }
     }
 
-    private static SalvagedStretch LostRange(LogPosition from, LogPosition until) => new(from, until.Entry - from.Entry, null);
+    private static LogStretch RequireNoLaterVersion(LogStretch stretch)
+    {
+        foreach (var block in stretch.Blocks.Where(block => block.Verdict != BlockVerdict.Intact))
+        {
+            if ((SegmentHeader.LaterVersion(block.Header.Span, block.Log)
+                ?? BlockHeader.LaterVersion(block.Header.Span, block.Log, block.Key is null ? block.Offset : block.Number)) is { } version)
+            {
+                throw MiniMilvusException.Corrupted(
+                    $"{block.Where}: expected version {BlockHeader.Version}, found version {version}: a later release wrote this");
+            }
+        }
+
+        return stretch;
+    }
 
     private async ValueTask WriteAsync(
         string path, LogInspection log, SegmentInspection segment, Func<LogPosition, byte[]?> replace, CancellationToken ct)
@@ -123,27 +126,11 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         await using var file = await disk.OpenAsync(path, DiskOpenMode.OpenOrCreate, ct);
         await file.SetLengthAsync(0, ct); // An interrupted run may have left the file.
         await file.WriteAtAsync(0, SegmentHeader.Encode(log.Name, segment.Number, epoch), ct);
-        var (offset, next, confirmed) = ((long)SegmentHeader.Bytes, new LogPosition(segment.Number, 0), LogPosition.Beginning);
-        await foreach (var stretch in ReadAsync(log, segment, ct))
+        var (offset, next) = ((long)SegmentHeader.Bytes, new LogPosition(segment.Number, 0));
+        await foreach (var block in EncodeAsync(logs, log, segment, replace, ct))
         {
-            confirmed = stretch.Block?.Confirmed ?? confirmed;
-            for (var done = 0L; done < stretch.Count;)
-            {
-                var count = stretch.Block is null ? (int)Math.Min(PlaceholdersPerBlock, stretch.Count - done) : (int)stretch.Count;
-                var entries = new ReadOnlyMemory<byte>[count];
-                for (var i = 0; i < count; i++)
-                {
-                    var at = next with { Entry = next.Entry + i };
-                    entries[i] = replace(at) is { } replacement ? replacement
-                        : stretch.Block is { } surviving ? surviving.Entries[i].Bytes
-                        : throw MiniMilvusException.Internal($"log '{log.Name}': no replacement was provided for the lost entry {at}");
-                }
-
-                var block = EncodedBlock.Encode(entries, 0, count, next, epoch, confirmed);
-                await file.WriteAtAsync(offset, [block.WriteHeader(log.Name, offset), .. block.Payload.Skip(1)], ct);
-                block.Recycle();
-                (offset, next, done) = (offset + block.Bytes, block.Header.End, done + count);
-            }
+            await file.WriteAtAsync(offset, [block.WriteHeader(log.Name, offset), .. block.Payload.Skip(1)], ct);
+            (offset, next) = (offset + block.Bytes, block.Header.End);
         }
 
         var isFinished = segment.End is not null || log.Segments.Any(s => s.Number > segment.Number);

@@ -93,7 +93,7 @@ internal static class StaleLogMetadata
                 continue;
             }
 
-            if (LogObjectKeys.ParseSealed(info.Key) is not null)
+            if (LogObjectKeys.ParseSealed(info.Key)?.Copy.StartsWith(SealedCopies.Prefix, StringComparison.Ordinal) == false)
             {
                 return $"a sealed copy of segment {segment}";
             }

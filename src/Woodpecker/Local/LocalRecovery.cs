@@ -28,14 +28,15 @@ internal static class LocalRecovery
         IDisk disk, string log, LogSegmentRecord segment, LogPosition truncated, WoodpeckerOptions options, CancellationToken ct,
         bool isReplica = false)
     {
-        var entries = await RecoverAsync(disk, log, segment, options, isReplica, ct);
+        var firstNeeded = truncated.Segment == segment.Number ? truncated.Entry : 0;
+        var entries = await RecoverAsync(disk, log, segment, firstNeeded, options, isReplica, ct);
         return truncated.Segment != segment.Number || truncated.Entry <= entries ? entries : throw MiniMilvusException.Corrupted(
             $"log '{log}', segment {segment.Number}: expected at least {truncated.Entry} entries (the truncation point), "
             + $"found {entries}; later entries may be lost too");
     }
 
     private static async ValueTask<long> RecoverAsync(
-        IDisk disk, string log, LogSegmentRecord segment, WoodpeckerOptions options, bool isReplica, CancellationToken ct)
+        IDisk disk, string log, LogSegmentRecord segment, long firstNeeded, WoodpeckerOptions options, bool isReplica, CancellationToken ct)
     {
         var path = LocalPaths.Segment(log, segment.Number);
         if (!await disk.ExistsAsync(path, ct))
@@ -51,7 +52,13 @@ internal static class LocalRecovery
         var unconfirmedBlocks = new Queue<(long EndEntry, long EndOffset)>();
         while (hasHeader)
         {
-            var read = await reader.NextAsync(0, ct);
+            var read = await reader.NextAsync(firstNeeded, ct);
+            if (read.Kind == BlockReadKind.Skipped)
+            {
+                rewriteFrom = reader.Offset;
+                continue;
+            }
+
             if (read.Kind == BlockReadKind.Footer)
             {
                 rewriteFrom = isReplica ? reader.Offset : rewriteFrom; // A footer proves that all earlier data was flushed.

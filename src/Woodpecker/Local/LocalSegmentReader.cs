@@ -27,15 +27,17 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
 
     public long BlockNumber { get; private set; }
 
+    /// <summary>The bytes that the last read found in place of a header; empty at the end of the file.</summary>
+    public ReadOnlyMemory<byte> HeaderBytes { get; private set; }
+
     /// <summary>Moves to a known block boundary before the first read.</summary>
     public void Seek(long offset, long entry) => (Offset, NextEntry, _isBlockNumberKnown) = (offset, entry, false);
 
     /// <summary>Whether the segment header is valid. A crash during creation leaves a file with no header and no blocks.</summary>
     public async ValueTask<bool> HasHeaderAsync(CancellationToken ct)
     {
-        var bytes = new byte[SegmentHeader.Bytes];
-        var read = await file.ReadAtAsync(0, bytes, ct);
-        return SegmentHeader.Verifies(bytes.AsSpan(0, read), log, segment);
+        HeaderBytes = _header.AsMemory(0, await file.ReadAtAsync(0, _header.AsMemory(0, SegmentHeader.Bytes), ct));
+        return SegmentHeader.Verifies(HeaderBytes.Span, log, segment);
     }
 
     /// <summary>Whether the file was created in the given epoch, rather than by a newer log of the same name.</summary>
@@ -90,6 +92,10 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
             if (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad)
             {
                 await _readAhead.ForgetAsync();
+                if (NextEntry < fromEntry && fromEntry != long.MaxValue && await SkipDamageAsync(ct, untilEntry: fromEntry))
+                {
+                    return await ReadWithRefreshAsync(fromEntry, ct); // The damaged entries are not wanted.
+                }
             }
         }
 
@@ -110,9 +116,11 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     }
 
     /// <summary>Skips to the next valid header that does not repeat earlier entries. Returns false if there is none.</summary>
-    public async ValueTask<bool> SkipDamageAsync(CancellationToken ct)
+    /// <param name="untilEntry">Neither this entry nor a later one is skipped.</param>
+    public async ValueTask<bool> SkipDamageAsync(CancellationToken ct, long untilEntry = long.MaxValue)
     {
-        if (await FindHeaderAsync(Offset + 1, header => header.FirstEntry >= NextEntry, ct) is not { } next)
+        if (await FindHeaderAsync(Offset + 1, header => header.FirstEntry >= NextEntry, ct) is not { } next
+            || next.Header.FirstEntry > untilEntry)
         {
             return false;
         }
@@ -166,7 +174,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
 
     private async ValueTask<BlockRead> ReadBlockAsync(long fromEntry, CancellationToken ct)
     {
-        var bytes = _header.AsMemory(0, await _readAhead.ReadAsync(Offset, _header, ct));
+        var bytes = HeaderBytes = _header.AsMemory(0, await _readAhead.ReadAsync(Offset, _header, ct));
         if (!BlockHeader.TryRead(bytes.Span, log, Offset, out var header))
         {
             return new(bytes.Span.IndexOfAnyExcept((byte)0) < 0 ? BlockReadKind.NotYet : BlockReadKind.Bad, default, null, Where());

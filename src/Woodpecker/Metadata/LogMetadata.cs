@@ -65,6 +65,10 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             ? found
             : throw MiniMilvusException.NotFound(ErrorReason.ChannelNotFound, $"log '{log}' does not exist");
 
+    /// <summary>The truncation point if it is in this segment, otherwise 0.</summary>
+    public async ValueTask<long> FirstNeededAsync(string log, LogSegmentRecord segment, CancellationToken ct) =>
+        (await GetLogAsync(log, ct)).Record.TruncatedUntil is var until && until.Segment == segment.Number ? until.Entry : 0;
+
     public ValueTask<IReadOnlyList<string>> ListLogsAsync(CancellationToken ct) => ListLogsAsync(isDeleted: false, ct);
 
     /// <summary>Lists either the live logs or those marked as deleted.</summary>

@@ -56,9 +56,10 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
     private async ValueTask VerifyConfirmedAsync(string log, LogSegmentRecord segment, long end, long blocks, CancellationToken ct)
     {
         await using var reader = newReader(segment, log);
+        var needed = await metadata.FirstNeededAsync(log, segment, ct);
         while (reader.NextEntry < end)
         {
-            var read = await reader.NextAsync(0, ct);
+            var read = await reader.NextAsync(needed, ct);
             if (read.Kind is not (BlockReadKind.Block or BlockReadKind.Skipped))
             {
                 var found = read.Kind switch

@@ -79,6 +79,12 @@ internal sealed class ObjectBackend : ILogBackend
         while (true)
         {
             var read = await reader.NextAsync(0, ct);
+            if (read.Kind is BlockReadKind.Bad or BlockReadKind.NotYet && await _metadata.FirstNeededAsync(log, segment, ct) is var needed
+                && needed > reader.NextEntry)
+            {
+                read = await reader.NextAsync(needed, ct);
+            }
+
             switch (read.Kind)
             {
                 case BlockReadKind.Block or BlockReadKind.Skipped:

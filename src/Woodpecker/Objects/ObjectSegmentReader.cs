@@ -71,6 +71,34 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
             _isPositioned = true;
         }
 
+        var read = await ReadBlockAsync(fromEntry, ct);
+        while (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad && NextEntry < fromEntry && fromEntry != long.MaxValue
+            && await SkipDamageAsync(fromEntry, ct))
+        {
+            read = await ReadBlockAsync(fromEntry, ct);
+        }
+
+        return read;
+    }
+
+    /// <summary>Moves to the next valid block, unless that would skip a wanted entry.</summary>
+    private async ValueTask<bool> SkipDamageAsync(long fromEntry, CancellationToken ct)
+    {
+        foreach (var number in (await _objects.ListNumbersAsync(_keys.Log, _keys.Segment, ct)).Where(n => n > BlockNumber).Order())
+        {
+            if (await _objects.GetHeaderAsync(_keys[number], ct) is { } bytes
+                && BlockHeader.TryRead(bytes.Span, _keys.Log, number, out var header) && header.Segment == _keys.Segment)
+            {
+                (BlockNumber, NextEntry) = header.FirstEntry <= fromEntry ? (number, header.FirstEntry) : (BlockNumber, NextEntry);
+                return BlockNumber == number;
+            }
+        }
+
+        return false;
+    }
+
+    private async ValueTask<BlockRead> ReadBlockAsync(long fromEntry, CancellationToken ct)
+    {
         var where = Where();
         _prefetch.Expect(BlockNumber + EstimateRemainingBlocks());
         if (await _prefetch.ReadAsync(BlockNumber, ct) is not { } bytes)
@@ -92,7 +120,8 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
             return new(BlockReadKind.Footer, header, null, where);
         }
 
-        if (DecodedBlock.TryDecode(header, bytes[BlockHeader.Bytes..]) is not { } block)
+        var block = DecodedBlock.TryDecode(header, bytes[BlockHeader.Bytes..]);
+        if (block is null && (header.EndEntry > fromEntry || fromEntry == long.MaxValue))
         {
             return new(BlockReadKind.Bad, header, null, where);
         }

@@ -22,7 +22,7 @@ internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, i
 
         _isPositioned = true;
         var read = await ReadWithRetryAsync(fromEntry, ct);
-        for (var replicasTried = 1; read.Kind == BlockReadKind.Bad && replicasTried < file.Replicas; replicasTried++)
+        for (var replicasTried = 1; IsInvalid(read) && replicasTried < file.Replicas; replicasTried++)
         {
             file.SwitchReplica();
             read = await _reader.NextAsync(fromEntry, ct);
@@ -47,6 +47,10 @@ internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, i
             return await _reader.NextAsync(fromEntry, ct);
         }
     }
+
+    /// <summary>A zeroed header looks like the end of the data.</summary>
+    private bool IsInvalid(BlockRead read) => read.Kind == BlockReadKind.Bad
+        || (read.Kind == BlockReadKind.NotYet && !_reader.HeaderBytes.IsEmpty);
 
     public void ReleaseReadAhead() => _reader.ReleaseReadAhead();
 

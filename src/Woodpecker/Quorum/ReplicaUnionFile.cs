@@ -24,9 +24,6 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
 
     public int Replicas => set.Stores.Length;
 
-    /// <summary>Whether no writer will extend a lagging replica, so that data which only damaged replicas may hold is lost.</summary>
-    public bool IsFinal { get; init; }
-
     /// <summary>Switches to the next replica after the current one returned invalid data.</summary>
     public void SwitchReplica() => _preferred = (_preferred + 1) % set.Stores.Length;
 
@@ -102,10 +99,7 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
             }
         }
 
-        return IsFinal && damaged + emptyReplies == Replicas
-            ? throw MiniMilvusException.Corrupted(
-                $"log segment {id}: {damaged} of its {Replicas} replicas are damaged, and may hold entries after offset {offset}")
-            : null;
+        return null;
     }
 
     private bool IsUnresponsive(string store) =>

@@ -32,11 +32,10 @@ internal sealed class RotOperator(SimWorld world)
         {
             Metadata => new(source => new MetadataRepair(source).PlanAsync(default), AcceptsOldMetadata: true),
             Segments => new(source => new SegmentRepair(source).PlanAsync(default)),
-            Cut => new(source => LogCut.PlanAsync(source, name: null, default)),
             _ => null,
         };
         return verb?.RunAsync(command, accepts ? Consent.Undelete : Consent.None, default)
-            ?? RepairVerb.RunAsync(command, name: null, accepts, default);
+            ?? RepairVerb.RunAsync(command, name: null, accepts, default, cuts: what == Cut);
     });
 
     /// <summary>Returns the rows of each saved collection. A backup that fails has saved none.</summary>

@@ -31,9 +31,11 @@ public static class CollectionHistory
         (collection.DroppedPartitions ?? []).Where(p => p.DroppedAt > at).SelectMany(p => p.Retained ?? []);
 
     /// <summary>From this timestamp on, <see cref="At"/> returns the current state.</summary>
-    public static Timestamp LastChangeOf(CollectionRecord collection) =>
+    public static Timestamp LastChangeOf(CollectionRecord collection) => ChangesOf(collection).Max();
+
+    internal static IEnumerable<Timestamp> ChangesOf(CollectionRecord collection) =>
         collection.Partitions.Where(p => p.State == DdlState.Created).Select(p => p.CreatedAt)
             .Concat((collection.DroppedPartitions ?? []).Select(p => p.DroppedAt))
             .Concat((collection.FormerTimesToLive ?? []).Select(former => former.Until))
-            .Aggregate(collection.CreatedAt, Timestamp.Later);
+            .Append(collection.CreatedAt);
 }

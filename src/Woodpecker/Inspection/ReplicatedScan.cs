@@ -1,0 +1,120 @@
+using System.Runtime.CompilerServices;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Woodpecker.LogStore;
+using MiniMilvus.Woodpecker.Quorum;
+
+namespace MiniMilvus.Woodpecker.Inspection;
+
+/// <summary>
+/// Scans all replicas of a segment side by side, and returns each block from one that has it intact. A block is damaged only if every log
+/// store has answered without it. Stores serve only durable bytes, so no block is torn.
+/// </summary>
+internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest request, StoreHealth health) : ISegmentScan
+{
+    private readonly List<Replica> _replicas = [];
+
+    public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
+    {
+        var (next, spare) = (new LogPosition(id.Segment, 0), set.Stores.Length - set.Size.FenceReplies);
+        foreach (var store in set.Stores)
+        {
+            var file = new BadSectorFile(new ReplicaUnionFile(ReplicaSet.Of(1, [store]), id, health), isRemote: true);
+            var scan = new LocalSegmentScan(file, id.Log, id.Segment, request with { Confirmed = LogPosition.Max });
+            _replicas.Add(new(store, scan) { Outage = health.IsSuspected(store) && spare-- > 0 ? "it has not answered recently" : null });
+        }
+
+        while (true)
+        {
+            await Task.WhenAll(_replicas.Select(replica => replica.AdvanceAsync(next, ct)));
+            var ahead = _replicas.Select(replica => replica.Block).OfType<BlockInspection>().MinBy(block => block.First);
+            var ended = _replicas.Count(replica => replica is { Block: null, Outage: null, IsSound: true });
+            var problems = _replicas.SelectMany(replica => replica.TakeProblems()).ToList();
+            if (ahead?.First != next && (next < request.Confirmed || ahead is not null || ended < set.Size.FenceReplies))
+            {
+                if (_replicas.Find(replica => replica.Outage is not null) is { } silent)
+                {
+                    throw MiniMilvusException.Unavailable(
+                        $"log segment {id}: entry {next.Entry} may be on log store {silent.Store}, which cannot be read: {silent.Outage}");
+                }
+
+                var problem = string.Join("; ", ["no log store has it intact", .. problems]);
+                yield return BlockInspection.Missing(id.Log, next, $"expected entry {next.Entry}, but {problem}");
+                problems = [];
+            }
+
+            if (ahead is null)
+            {
+                yield break;
+            }
+
+            yield return ahead with { BadReplicas = problems };
+            if (ahead.IsFooter)
+            {
+                yield break;
+            }
+
+            next = ahead.End;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var replica in _replicas)
+        {
+            await replica.DisposeAsync();
+        }
+    }
+
+    private sealed class Replica(string store, LocalSegmentScan scan) : IAsyncDisposable
+    {
+        private IAsyncEnumerator<BlockInspection>? _blocks;
+        private List<string> _problems = [];
+        private bool _hasEnded;
+
+        public string Store => store;
+
+        /// <summary>Its next intact block.</summary>
+        public BlockInspection? Block { get; private set; }
+
+        public string? Outage { get; set; }
+
+        /// <summary>False if it ends in damage, so that it cannot vouch for the end of the segment (W5).</summary>
+        public bool IsSound { get; private set; } = true;
+
+        public async Task AdvanceAsync(LogPosition next, CancellationToken ct)
+        {
+            try
+            {
+                while (Outage is null && !_hasEnded && !(Block?.First >= next))
+                {
+                    (Block, _blocks) = (null, _blocks ?? scan.ReadAsync(ct).GetAsyncEnumerator(ct));
+                    _hasEnded = !await _blocks.MoveNextAsync() || _blocks.Current.Header.IsEmpty;
+                    if (!_hasEnded && _blocks.Current is var found)
+                    {
+                        IsSound = found.Verdict == BlockVerdict.Intact;
+                        Block = IsSound ? found : null;
+                        _problems.AddRange(IsSound ? [] : [$"the replica on log store {store} is corrupt at offset {found.Offset}"]);
+                    }
+                }
+            }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
+            {
+                (_hasEnded, IsSound) = (true, false);
+                _problems.Add($"log store {store} rejects its replica: {e.Message}");
+            }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
+            {
+                Outage = e.Message;
+            }
+        }
+
+        public List<string> TakeProblems() => Interlocked.Exchange(ref _problems, []);
+
+        public async ValueTask DisposeAsync()
+        {
+            await (_blocks?.DisposeAsync() ?? default);
+            await scan.DisposeAsync();
+        }
+    }
+}
