@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
@@ -55,6 +57,11 @@ public sealed class MappedColumnTests : IDisposable
             });
         }
     }
+
+    /// <summary>The kernel answers ENOMEM for an unmapped address, as it does when memory is short.</summary>
+    [ConditionalFact<Populate>]
+    public void Failure_to_populate_that_is_not_a_read_error_is_not_damage() => Assert.True(
+        MappedPages.TryPopulate(MemoryMarshal.CreateReadOnlySpan(ref Unsafe.AddByteOffset(ref Unsafe.NullRef<byte>(), 4096), 1)));
 
     private static Column Copy(Column column, int rows)
     {

@@ -244,7 +244,7 @@ internal static partial class NativeMethods
         }
     }
 
-    [LibraryImport("libc", EntryPoint = "madvise")]
+    [LibraryImport("libc", EntryPoint = "madvise", SetLastError = true)]
     public static partial int Advise(nint address, nuint bytes, int advice);
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]

@@ -77,13 +77,18 @@ internal sealed unsafe class MappedPages : MemoryManager<byte>
             ? pages._forPointReads?.Memory.Slice(start, length)
             : null;
 
-    /// <summary>Faults the pages in. Returns false for a bad sector or a truncated file, where an access would be fatal.</summary>
+    /// <summary>
+    /// Faults the pages in. Returns false for a bad sector or a truncated file, where an access would be fatal. Other failures, such as
+    /// ENOMEM or EINVAL, say nothing about the file, and leave the pages to ordinary faults.
+    /// </summary>
     public static bool TryPopulate(ReadOnlySpan<byte> bytes)
     {
+        const int badAddress = 14, hardwarePoison = 133;
         fixed (byte* start = bytes)
         {
             var inPage = (nint)start % Environment.SystemPageSize;
-            return bytes.IsEmpty || Advise((nint)start - inPage, (nuint)(inPage + bytes.Length), AdvicePopulateRead) == 0;
+            return bytes.IsEmpty || Advise((nint)start - inPage, (nuint)(inPage + bytes.Length), AdvicePopulateRead) == 0
+                || Marshal.GetLastPInvokeError() is not (badAddress or hardwarePoison);
         }
     }
 
