@@ -89,6 +89,9 @@ internal sealed class BlockTable
         return BlockAt(index < 0 ? ~index : index);
     }
 
+    /// <summary>The size of a run of rows, to within a block.</summary>
+    public long BytesBetween(int first, int last) => BlockOf(last).Values.Start - BlockOf(first).Values.Start + OffsetBytes(last - first);
+
     private Block BlockAt(int index)
     {
         var (first, from) = index == 0 ? (0, 0) : EndOf(index - 1);

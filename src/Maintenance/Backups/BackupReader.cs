@@ -41,7 +41,7 @@ public sealed class BackupReader
                 var reader = await OpenAsync(segment, ct);
                 foreach (var file in reader.Manifest.Files)
                 {
-                    await reader.ReadColumnAsync(file.Field, ct);
+                    (await reader.ViewColumnAsync(file.Field, ct)).View.Dispose();
                     bytes += file.Bytes;
                 }
             }

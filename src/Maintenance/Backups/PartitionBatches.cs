@@ -11,6 +11,9 @@ namespace MiniMilvus.Maintenance.Backups;
 internal sealed class PartitionBatches(long batchBytes)
 {
     private const int BufferedBatchesMax = 16;
+
+    /// <summary>The objects of a part outweigh its values if partitions alternate after every few rows.</summary>
+    private const int PartBytes = 512;
     private readonly Dictionary<PartitionId, (List<RowBatch> Parts, long Bytes)> _pending = [];
     private readonly Dictionary<PrimaryKey, PartitionId> _partitionOfKey = [];
     private long _bytes;
@@ -32,8 +35,8 @@ internal sealed class PartitionBatches(long batchBytes)
         var (parts, bytes) = _pending.GetValueOrDefault(partition, ([], 0));
         parts.Add(rows);
         _pending[partition] = (parts, bytes + rows.Bytes);
-        _bytes += rows.Bytes;
-        if (_pending[partition].Bytes >= batchBytes || _bytes / BufferedBatchesMax >= batchBytes)
+        _bytes += rows.Bytes + PartBytes;
+        while (_bytes > 0 && Math.Max(_pending.GetValueOrDefault(partition).Bytes, _bytes / BufferedBatchesMax) >= batchBytes)
         {
             ready.Add(Take(_pending.MaxBy(p => p.Value.Bytes).Key));
         }
@@ -46,7 +49,7 @@ internal sealed class PartitionBatches(long batchBytes)
     private (PartitionId, RowBatch) Take(PartitionId partition)
     {
         _pending.Remove(partition, out var batch);
-        _bytes -= batch.Bytes;
+        _bytes -= batch.Bytes + ((long)batch.Parts.Count * PartBytes);
         var rows = Columns.Concat(batch.Parts);
         for (var row = 0; row < rows.Count; row++)
         {

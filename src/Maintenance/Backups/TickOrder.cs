@@ -11,12 +11,13 @@ namespace MiniMilvus.Maintenance.Backups;
 
 /// <summary>
 /// Merges segments, each sorted by tick, into batches for a restore. If a key occurs more than once, its newest row comes last. Segments
-/// are open only while their ticks overlap, and vectors are read in place.
+/// are open only while their ticks overlap, and share a fixed budget for the rows that they read ahead.
 /// </summary>
 internal sealed class TickOrder(
     IEnumerable<BackupSegment> segments, CollectionSchema schema, Func<BackupSegment, CancellationToken, ValueTask<SegmentReader>> open,
     long batchBytes)
 {
+    private const int ReadAheadBatches = 4;
     private readonly Queue<BackupSegment> _waiting = new(segments.OrderBy(s => s.MinTick));
     private readonly List<Cursor> _open = [];
 
@@ -30,7 +31,7 @@ internal sealed class TickOrder(
                 var until = _open.Where(c => c != first).Select(c => c.Tick)
                     .Append(_waiting.TryPeek(out var next) ? next.MinTick : Timestamp.Max).Min();
                 var ready = batches.Add(first.Partition, first.Take(until, batchBytes));
-                if (first.IsAtEnd)
+                if (!await first.FillAsync(ct))
                 {
                     first.Dispose();
                     _open.Remove(first);
@@ -57,58 +58,80 @@ internal sealed class TickOrder(
     {
         while (_waiting.TryPeek(out var next) && !_open.Exists(c => c.Tick < next.MinTick))
         {
-            _open.Add(await Cursor.OpenAsync(await open(_waiting.Dequeue(), ct), next.Partition.Whole, schema, ct));
+            var overlapping = _open.Count + _waiting.TakeWhile(s => s.MinTick <= next.MaxTick).Count();
+            var windowBytes = batchBytes / Math.Max(overlapping, ReadAheadBatches) * ReadAheadBatches;
+            _open.Add(new Cursor(await open(_waiting.Dequeue(), ct), next.Partition.Whole, schema, windowBytes));
+            await _open[^1].FillAsync(ct);
         }
 
         return _open.MinBy(c => c.Tick);
     }
 
-    /// <param name="added">Fields that are newer than the segment.</param>
-    private sealed class Cursor(
-        PartitionId partition, RowBatch rows, ReadOnlyMemory<long> ticks, List<FieldSchema> added, List<FileView> views) : IDisposable
+    /// <summary>Reads a segment in windows of rows. A segment without block tables is one window, which is mapped.</summary>
+    private sealed class Cursor(SegmentReader reader, PartitionId partition, CollectionSchema schema, long windowBytes) : IDisposable
     {
-        // A null vector takes as much space as any other, so added fields can be much larger than the stored row.
-        private readonly long _addedBytes = added.Sum(field => ColumnTypes.Of(field).NewDefault(field, 1).EncodedBytesAt(0));
-        private int _at;
+        private readonly List<FieldSchema> _added = [.. schema.Fields.Where(field => reader.Manifest.Files.All(f => f.Field != field.Id))];
+        private readonly List<BlockTable> _tables =
+            [.. reader.Manifest.Files.Where(BlockTable.Exists).Select(file => BlockTable.Open(file, reader.Manifest.Rows))];
+
+        private readonly List<FileView> _views = [];
+        private readonly List<Column> _columns = [];
+        private ReadOnlyMemory<long> _ticks;
+        private long? _addedBytes;
+        private int _at, _end;
 
         public PartitionId Partition => partition;
 
-        public Timestamp Tick => new((ulong)ticks.Span[_at]);
+        public Timestamp Tick => new((ulong)_ticks.Span[_at]);
 
-        public bool IsAtEnd => _at == rows.Count;
-
-        public static async ValueTask<Cursor> OpenAsync(
-            SegmentReader reader, PartitionId partition, CollectionSchema schema, CancellationToken ct)
+        /// <summary>Reads the next window if this one is used up. Returns false at the end of the segment.</summary>
+        public async ValueTask<bool> FillAsync(CancellationToken ct)
         {
-            var views = new List<FileView>();
-            try
+            if (_at < _ticks.Length || _end == reader.Manifest.Rows)
             {
-                var rows = await reader.ReadRowsAsync(ct, views);
-                var added = schema.Fields.Where(field => rows.Find(field.Id) is null).ToList();
-                return new Cursor(partition, rows, await reader.ReadTicksAsync(ct), added, views);
+                return _at < _ticks.Length;
             }
-            catch
+
+            var (count, isMapped) = (reader.Manifest.Rows - _end, _tables.Count < reader.Manifest.Files.Length);
+            while (!isMapped && count > 1 && _tables.Sum(table => table.BytesBetween(_end, _end + count - 1)) > windowBytes)
             {
-                views.ForEach(v => v.Dispose());
-                throw;
+                count /= 2;
             }
+
+            int[] rows = isMapped ? [] : [.. Enumerable.Range(_end, count)];
+            _columns.Clear();
+            foreach (var field in reader.Manifest.Files.Select(file => file.Field))
+            {
+                var (column, view) = isMapped
+                    ? await reader.ViewColumnAsync(field, ct)
+                    : (await reader.ReadRowsAsync(field, rows, ct), default(FileView));
+                _views.AddRange(view is null ? [] : [view]);
+                _columns.Add(column);
+            }
+
+            var ticks = (ScalarColumn<long>)_columns.Single(column => column.Field == FieldId.Timestamp);
+            _columns.Remove(ticks);
+            (_ticks, _at, _end) = (ticks.Values, 0, _end + count);
+            return true;
         }
 
         /// <summary>A copy of the next rows up to a tick, inclusive, with all fields of the schema. At least one row.</summary>
         public RowBatch Take(Timestamp until, long bytes)
         {
+            // A null vector takes as much space as any other, so added fields can be much larger than the stored row.
+            _addedBytes ??= _added.Sum(field => ColumnTypes.Of(field).NewDefault(field, 1).EncodedBytesAt(0));
             var taken = new List<int>();
             do
             {
-                bytes -= _addedBytes + rows.Columns.Sum(column => column.EncodedBytesAt(_at));
+                bytes -= _addedBytes.Value + _columns.Sum(column => column.EncodedBytesAt(_at));
                 taken.Add(_at++);
             }
-            while (bytes > 0 && !IsAtEnd && Tick <= until);
+            while (bytes > 0 && _at < _ticks.Length && Tick <= until);
 
-            var defaults = added.Select(field => ColumnTypes.Of(field).NewDefault(field, taken.Count));
-            return new RowBatch(rows.PrimaryKeyColumn.Field, [.. rows.Take([.. taken]).Columns, .. defaults]);
+            var defaults = _added.Select(field => ColumnTypes.Of(field).NewDefault(field, taken.Count));
+            return new RowBatch(reader.Manifest.PrimaryKey, [.. _columns.Select(column => column.Take([.. taken])), .. defaults]);
         }
 
-        public void Dispose() => views.ForEach(v => v.Dispose());
+        public void Dispose() => _views.ForEach(v => v.Dispose());
     }
 }
