@@ -12,6 +12,8 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
 
     private string Backup => Path.Combine(_folder.Path, "backup");
 
+    private RestoreRequest Resume => new(Backup, _target.Server.GrpcAddress, null, null, IsCheck: false) { Resumes = true };
+
     public async Task InitializeAsync()
     {
         await Task.WhenAll(_source.InitializeAsync(), _target.InitializeAsync());
@@ -97,6 +99,93 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Resume_rejects_collections_and_aliases_that_it_did_not_make()
+    {
+        await BackUpAsync();
+        await _target.PostAsync("collections/create", "books", "'dimension': 2");
+        await AssertRejectedAsync("books");
+        await _target.PostAsync("entities/insert", "books", "'data': [{'id': 2, 'vector': [0, 1]}, {'id': 3, 'vector': [0, 1]}]");
+        await AssertRejectedAsync("books");
+
+        await _target.PostAsync("collections/rename", "books", "'newCollectionName': 'other'");
+        foreach (var alias in new[] { "books", "library" })
+        {
+            await _target.PostAsync("aliases/create", "other", $"'aliasName': '{alias}'");
+            await AssertRejectedAsync(alias);
+            await _target.PostAsync("aliases/drop", "other", $"'aliasName': '{alias}'");
+        }
+
+        // An application recreates a restored collection with all its properties.
+        var first = Directory.GetDirectories(Path.Combine(Backup, "collections")).MinBy(path => (path.Length, path))!;
+        await RestoreAsync(Resume with { From = first, Resumes = false });
+        var described = await _target.Grpc.DescribeCollectionAsync(new() { CollectionName = "books" });
+        var origin = described.Properties.Single(p => p.Key == "minimilvus.restored_from");
+        await _target.PostAsync("collections/drop", "books");
+        await _target.PostAsync("collections/create", "books", "'dimension': 2");
+        await _target.PostAsync("collections/alter_properties", "books", $"'properties': {{'{origin.Key}': '{origin.Value}'}}");
+        await AssertRejectedAsync("books");
+
+        async Task AssertRejectedAsync(string name)
+        {
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(() => RestoreAsync(Resume));
+            Assert.Contains($"'{name}' already exists in database 'default', and is not known", error.Message);
+            Assert.Equal("""["default"]""", await _target.TextAsync("databases/list", "{}"));
+        }
+    }
+
+    [Fact]
+    public async Task Resume_recognizes_a_finished_restore_but_not_that_of_another_backup()
+    {
+        await AddReaderAsync(_source, "ann");
+        await BackUpAsync();
+        await RestoreAsync(Resume);
+        await _target.PostAsync("entities/delete", "books", "'filter': 'id == 2'");
+
+        Assert.DoesNotContain("rows into", await RestoreAsync(Resume));
+        Assert.Equal("3", await KeysAsync("default"));
+
+        await InsertAsync("default", 4);
+        Directory.Delete(Backup, recursive: true);
+        await BackUpAsync();
+        Assert.Contains("'books' already exists", (await Assert.ThrowsAsync<MiniMilvusException>(() => RestoreAsync(Resume))).Message);
+    }
+
+    [Theory]
+    [InlineData("users/create", "{'userName': 'bob', 'password': 'bob reads'}")]
+    [InlineData("collections/create", "{'collectionName': 'salaries', 'dimension': 2}")]
+    public async Task Server_in_use_keeps_the_access_of_its_users(string route, string body)
+    {
+        await AddReaderAsync(_source, "ann");
+        await GrantAsync(_source, "public", "Query");
+        await ChangeAsync(_source, "users/update_password", "{'userName': 'root', 'password': 'Milvus', 'newPassword': 'of the source'}");
+        await ChangeAsync(
+            _source, "databases/alter_properties", "{'dbName': 'default', 'properties': {'database.force.deny.reading': 'true'}}");
+        await BackUpAsync();
+        await ChangeAsync(_target, route, body);
+        await GrantAsync(_target, "public", "Search");
+        var grants = await _target.TextAsync("roles/describe", """{"roleName": "public"}""");
+
+        var notes = await RestoreAsync(Resume with { Resumes = false });
+
+        Assert.Equal(grants, await _target.TextAsync("roles/describe", """{"roleName": "public"}"""));
+        await ChangeAsync(_target, "users/update_password", "{'userName': 'root', 'password': 'Milvus', 'newPassword': 'a third one'}");
+        Assert.Equal("2,3", await KeysAsync("default"));
+        Assert.Contains("Query", await _target.TextAsync("roles/describe", """{"roleName": "reader"}"""));
+        Assert.All(["root keeps its password", "Query on default.* to public", "deny.reading=true"], text => Assert.Contains(text, notes));
+    }
+
+    [Fact]
+    public async Task Role_of_the_same_name_is_rejected_also_when_the_restore_resumes()
+    {
+        await AddReaderAsync(_source, "ann");
+        await AddReaderAsync(_target, "bob");
+        await BackUpAsync();
+
+        Assert.Contains("already has role 'reader'", (await Assert.ThrowsAsync<MiniMilvusException>(() => RestoreAsync(Resume))).Message);
+        Assert.Equal("[]", await _target.TextAsync("collections/list", "{}"));
+    }
+
+    [Fact]
     public async Task Collections_are_cut_at_one_tick_while_a_writer_alternates_between_them()
     {
         using var stop = new CancellationTokenSource();
@@ -145,6 +234,20 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
     [InlineData("restore --from b --shards 0")]
     public async Task Contradictory_options_are_rejected(string line) => Assert.Equal(
         2, await CommandLine.RunAsync([.. line.Split(' ').Select(word => word == "b" ? Backup : word), "--data", _source.Folder]));
+
+    private static Task<JsonElement> ChangeAsync(RestServer server, string route, string body) =>
+        server.GetAsync(route, body.Replace('\'', '"'));
+
+    private static Task<JsonElement> GrantAsync(RestServer server, string role, string privilege) => ChangeAsync(server,
+        "roles/grant_privilege_v2", $"{{'roleName': '{role}', 'privilege': '{privilege}', 'dbName': 'default', 'collectionName': '*'}}");
+
+    private static async Task AddReaderAsync(RestServer server, string user)
+    {
+        await ChangeAsync(server, "users/create", $"{{'userName': '{user}', 'password': '{user} reads'}}");
+        await ChangeAsync(server, "roles/create", "{'roleName': 'reader'}");
+        await ChangeAsync(server, "users/grant_role", $"{{'userName': '{user}', 'roleName': 'reader'}}");
+        await GrantAsync(server, "reader", "Query");
+    }
 
     private static async Task<string> RestoreAsync(RestoreRequest request)
     {

@@ -15,7 +15,7 @@ namespace MiniMilvus.Host.Tests;
 /// <summary>Every backup that verifies can be restored, and the restored collection equals its source.</summary>
 public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper output) : IClassFixture<RestServer>, IDisposable
 {
-    private const string Copy = "copy";
+    private const string Copy = "copy", Origin = "minimilvus.restored_from";
     private readonly TemporaryFolder _folder = new();
 
     public static TheoryData<int> Seeds =>
@@ -124,7 +124,8 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
         Assert.All(["property 'cipher.enabled'", "property 'consistency_level'", "index 'color'"], what =>
             Assert.Contains($"note: {what} is not restored", notes));
         var described = await server.Grpc.DescribeCollectionAsync(new DescribeCollectionRequest { CollectionName = Copy });
-        Assert.Equal((ConsistencyLevel.Strong, "owner"), (described.ConsistencyLevel, Assert.Single(described.Properties).Key));
+        Assert.Equal(ConsistencyLevel.Strong, described.ConsistencyLevel);
+        Assert.Equal([Origin, "owner"], described.Properties.Select(p => p.Key));
         Assert.Contains("red", await PostAsync("entities/query", Copy, """, "filter": "id == 1", "outputFields": ["color"]"""));
     }
 
@@ -170,7 +171,7 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
                 .Select(field => new Contracts.Wire.Schema.FieldSchema(field) { FieldID = 0 }.ToString()),
             .. schema.StructArrayFields.Select(array => $"{array.Name} {array.Nullable} {array.TypeParams}"),
             .. schema.Functions.Select(function => $"{function.Name} {function.InputFieldNames} {function.OutputFieldNames}"),
-            .. described.Properties.Where(p => p.Key != AutoIdProperties.Above).Select(p => p.ToString()),
+            .. described.Properties.Where(p => p.Key is not (AutoIdProperties.Above or Origin)).Select(p => p.ToString()),
             .. indexes.Select(index => $"{index.IndexName} {index.FieldName} {index.Params}"),
             await PostAsync("partitions/list", name),
         ];

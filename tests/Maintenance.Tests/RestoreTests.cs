@@ -22,7 +22,10 @@ public sealed class RestoreTests
         var server = Answering();
         await RestoreAsync(server);
         Assert.Equal(
-            ["HasCollection", "CreateCollection", "Insert", "Flush", "GetFlushState", "RenameCollection"],
+            [
+                "HasCollection", "CreateCollection", "Insert", "Flush", "GetFlushState", "DescribeCollection", "AlterCollection",
+                "RenameCollection",
+            ],
             server.Requests.Select(r => r.Method));
         Assert.Equal(Staged, Requests<InsertRequest>(server).Single().CollectionName);
         Assert.Equal((Staged, "copy"), (server.Last<RenameCollectionRequest>().OldName, server.Last<RenameCollectionRequest>().NewName));
@@ -46,12 +49,12 @@ public sealed class RestoreTests
     [Fact]
     public async Task Rows_have_no_end_until_they_have_been_counted()
     {
-        var server = Answering().Reply("AlterCollection", Ok);
+        var server = Answering();
         await RestoreAsync(server, secondsToLive: "5");
         Assert.DoesNotContain(Requests<CreateCollectionRequest>(server).Single().Properties, p => p.Key == TimeToLive.Property);
         Assert.Equal(["AlterCollection", "RenameCollection"], server.Requests.Select(r => r.Method).TakeLast(2));
         Assert.Equal((TimeToLive.Property, "5"),
-            Requests<AlterCollectionRequest>(server).Single().Properties.Select(p => (p.Key, p.Value)).Single());
+            Requests<AlterCollectionRequest>(server).Last().Properties.Select(p => (p.Key, p.Value)).Single());
     }
 
     [Fact]
@@ -129,6 +132,15 @@ public sealed class RestoreTests
             (ErrorKind.Invalid, "server here: missing authorization (MILVUS_TOKEN takes USER:PASSWORD)"), (refused.Kind, refused.Message));
     }
 
+    [Fact]
+    public async Task Restore_needs_no_privilege_to_alter_the_collection()
+    {
+        var denied = new Grpc.Core.RpcException(new(Grpc.Core.StatusCode.PermissionDenied, "denied"));
+        var server = Answering().Reply("AlterCollection", denied);
+        await RestoreAsync(server);
+        Assert.Equal("copy", server.Last<RenameCollectionRequest>().NewName);
+    }
+
     private static FieldData Count(long rows) => new() { Scalars = new ScalarField { LongData = new LongArray { Data = { rows } } } };
 
     private static MutationResult Insert(Status status) => new() { Status = status, InsertCnt = status.Code == 0 ? 5 : 0 };
@@ -138,6 +150,7 @@ public sealed class RestoreTests
         .Reply("CreateCollection", Ok).Reply("Insert", Insert(Ok)).Reply("LoadCollection", Ok)
         .Reply("GetLoadingProgress", new GetLoadingProgressResponse { Status = Ok, Progress = 100 })
         .Reply("Flush", new FlushResponse { Status = Ok }).Reply("GetFlushState", new GetFlushStateResponse { Status = Ok, Flushed = true })
+        .Reply("DescribeCollection", new DescribeCollectionResponse { Status = Ok }).Reply("AlterCollection", Ok)
         .Reply("RenameCollection", Ok).Reply("ReleaseCollection", Ok).Reply("DropCollection", Ok);
 
     private static IEnumerable<T> Requests<T>(FakeServer server) => server.Requests.Select(r => r.Request).OfType<T>();

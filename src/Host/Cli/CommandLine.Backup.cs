@@ -48,7 +48,7 @@ internal static partial class CommandLine
         var database = Database("Target database (default: the original database)");
         var check = new Option<bool>("--check") { Description = "Verify the backup without restoring it" };
         var shards = new Option<int?>("--shards") { Description = "The number of shards of each collection (default: as in the source)" };
-        var resume = new Option<bool>("--resume") { Description = "Continue the restore of a deployment: skip the names that exist" };
+        var resume = new Option<bool>("--resume") { Description = "Continue the restore of a deployment: skip what it has restored" };
         var (certificate, key) = ClientCertificateOptions();
         var restore = new Command("restore", "Restore the backup of a collection or a deployment on a running server. "
             + "A collection gets its final name on completion. Exit codes: 0 success; 1 damaged or incomplete backup; "

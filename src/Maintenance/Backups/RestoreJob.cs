@@ -18,6 +18,9 @@ namespace MiniMilvus.Maintenance.Backups;
 /// <param name="time">The clock.</param>
 public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string suffix, TextWriter notes, TimeProvider time)
 {
+    /// <summary>Names the backup that a collection was restored from.</summary>
+    internal const string OriginProperty = "minimilvus.restored_from";
+
     private const string Mark = "_restoring_";
     private const string ConsistencyProperty = "consistency_level";
     private const string TimeZoneProperty = "timezone";
@@ -60,6 +63,7 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
                 await RestorePropertyAsync(staged, AutoIdProperties.AllowInsert, ct);
             }
 
+            await RecordOriginAsync(staged, ct);
             await RestorePropertyAsync(staged, TimeToLive.Property, ct);
         }
         catch (Exception e) when (e is MiniMilvusException or OperationCanceledException)
@@ -88,6 +92,23 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
         {
             await output.WriteLineAsync(
                 $"note: collection '{left}' belongs to a running or interrupted restore; drop it if no restore is running");
+        }
+    }
+
+    /// <summary>Includes the id of the restored collection, because forks and applications copy properties.</summary>
+    internal static string OriginOf(BackupManifest manifest, long restored) =>
+        FormattableString.Invariant($"collection {manifest.Collection.Id.Value} at tick {manifest.Tick.Value} as {restored}");
+
+    private async Task RecordOriginAsync(string staged, CancellationToken ct)
+    {
+        try
+        {
+            var origin = OriginOf(backup.Manifest, (await target.DescribeAsync(staged, ct)).CollectionID);
+            await target.SetPropertyAsync(staged, OriginProperty, origin, ct);
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
+        {
+            await notes.WriteLineAsync($"note: property '{OriginProperty}', which only --resume needs, is not set: {e.Message}");
         }
     }
 

@@ -43,6 +43,9 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
         return (await CallAsync(o => _service.HasCollectionAsync(has, o), r => r.Status, ct)).Value;
     }
 
+    internal Task<DescribeCollectionResponse> DescribeAsync(string name, CancellationToken ct) =>
+        CallAsync(o => _service.DescribeCollectionAsync(new() { DbName = database, CollectionName = name }, o), r => r.Status, ct);
+
     /// <param name="name">The name to give it, instead of the one in the record.</param>
     /// <param name="collection">Its schema, shards, partitions and indexes.</param>
     /// <param name="more">
