@@ -44,6 +44,7 @@ jobs:
       - run: dotnet run -c Release --project samples/Freshness -- --quick
       - run: dotnet run -c Release --project course -- check 1 --solution
       - run: dotnet pack src/packages.slnf -o ../hello/packages
+      - run: cp src/Packages/local-packages.config ../hello/nuget.config
       - name: Save the README's program
         shell: bash
         run: awk '/^```/ {copy = /csharp/; next} copy' README.md > ../hello/hello.cs

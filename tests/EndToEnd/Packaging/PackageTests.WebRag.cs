@@ -34,7 +34,7 @@ public sealed partial class PackageTests
         using var folder = new DataFolder();
         var sample = Directory.CreateDirectory(Path.Combine(folder.Path, "sample")).FullName;
         Array.ForEach(Directory.GetFiles(s_webRag), file => File.Copy(file, Path.Combine(sample, Path.GetFileName(file))));
-        Directory.CreateSymbolicLink(Path.Combine(sample, "packages"), made.Path);
+        await AddPackagesAsync(sample);
         await PackageFolder.DotnetAsync(sample, "publish", "-o", "out", "-v", "quiet", "-p:MSBuildWarningsAsErrors=MSB3277",
             $"-p:RestorePackagesPath={Path.Combine(folder.Path, "cache")}", $"-p:RestoreFallbackFolders={Cached()}");
 

@@ -75,7 +75,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         var sample = Directory.CreateDirectory(Path.Combine(folder.Path, "sample")).FullName;
         var readme = await File.ReadAllTextAsync(Path.Combine(Tools.Root, "README.md"));
         await File.WriteAllTextAsync(Path.Combine(sample, "hello.cs"), readme.Split("```csharp\n")[1].Split("```")[0]);
-        Directory.CreateSymbolicLink(Path.Combine(sample, "packages"), made.Path);
+        await AddPackagesAsync(sample);
 
         await PackageFolder.DotnetAsync(
             sample, "build", "hello.cs", "-v", "quiet", "-p:MSBuildWarningsAsErrors=MSB3277", "--artifacts-path", "built",
@@ -122,6 +122,19 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
                 Assert.Contains(symbols.Entries, e => e.Name.EndsWith(".pdb", StringComparison.Ordinal));
             }
         }
+    }
+
+    /// <summary>As the README does. Another feed offers a higher version of a package, which must not be chosen.</summary>
+    private async Task AddPackagesAsync(string sample)
+    {
+        Directory.CreateSymbolicLink(Path.Combine(sample, "packages"), made.Path);
+        File.Copy(Path.Combine(Tools.Root, "src/Packages/local-packages.config"), Path.Combine(sample, "nuget.config"));
+        var feed = Directory.CreateDirectory(Path.Combine(sample, "../feed")).FullName;
+        await File.WriteAllTextAsync(Path.Combine(sample, "../nuget.config"),
+            """<configuration><packageSources><add key="other" value="feed" /></packageSources></configuration>""");
+        using var package = ZipFile.Open(Path.Combine(feed, "MiniMilvus.VectorData.99.0.0.nupkg"), ZipArchiveMode.Create);
+        using var specification = new StreamWriter(package.CreateEntry("MiniMilvus.VectorData.nuspec").Open());
+        await specification.WriteAsync("<package><metadata><id>MiniMilvus.VectorData</id><version>99.0.0</version></metadata></package>");
     }
 
     /// <summary>Without this package of .NET's the build leaves everything to the just-in-time compiler.</summary>
