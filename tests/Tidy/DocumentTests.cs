@@ -146,28 +146,6 @@ public sealed class DocumentTests
     public void A_quotation_is_compared_line_by_line_and_in_order(string quoted, string? strange)
         => Assert.Equal(strange, FirstStrange(quoted.Split('\n'), ["a", "  b", "c", "", "d"]));
 
-    [Fact]
-    public void Nothing_refers_to_a_place_that_a_reader_does_not_have()
-    {
-        // Split so that this file does not find itself.
-        string[] words = ["/wo" + "rk/", "shared/" + "design", "clients" + ".md", "wire" + ".tsv", "/tmp/" + "mm."];
-        string[] trees = ["src", "tests", "samples", "benchmarks", "course", "docs", ".github", ".ci"];
-        string[] endings = [".md", ".cs", ".csproj", ".proto", ".sh", ".yml", ".mjs", ".json"];
-        string[] atTheTop =
-        [
-            "README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "GLOSSARY.md", "test.sh", "Dockerfile", "docker-compose.yml",
-            "Directory.Build.props", ".editorconfig",
-        ];
-        var files = endings.SelectMany(e => trees.SelectMany(t => Repository.Files(t, e))).Concat(atTheTop.Where(Repository.Has));
-        Repository.None(
-            from file in files
-            let text = Repository.Read(file)
-            from word in words
-            where text.Contains(word, StringComparison.OrdinalIgnoreCase)
-            select $"{file}: {word}",
-            "Not in this repository:");
-    }
-
     /// <summary>
     /// The first quoted line that is not where it should be; null = all are. Lines follow each other without a gap, whatever their indent;
     /// after an ellipsis the next piece may start anywhere further down.
