@@ -14,6 +14,12 @@ internal sealed class ManualShell : IAsyncDisposable
 
     public string Folder => _folder.Path;
 
+    /// <summary>Exported to every later block.</summary>
+    public Dictionary<string, string> Variables { get; } = [];
+
+    /// <summary>The definitions of <c>post</c> and of the functions for whole collections.</summary>
+    public static string Functions => $"{Blocks("docs/rest.md")[0].Split('\n')[0]}\n{Blocks("docs/recipes.md")[0]}\n";
+
     public static List<string> Blocks(string page)
     {
         var fences = new Markdown(File.ReadAllText(Path.Combine(Tools.Root, page))).Fences.FindAll(fence => fence.Info == "sh");
@@ -59,13 +65,21 @@ internal sealed class ManualShell : IAsyncDisposable
         _server = await ServerProcess.StartAsync(["sh", "-c", script, Folder, ServerProcess.Runner, ServerProcess.Executable]);
     }
 
+    public Task<(int Code, string Output)> TryAsync(string block)
+    {
+        // A reader presses Ctrl-C once a subscription has shown the event.
+        block = Regex.Replace(block, "^(post subscriptions/subscribe .*)\n# …(.*)…$", "$1 | grep -m 1 -F '$2'", RegexOptions.Multiline);
+        var address = _server?.GrpcAddress ?? "";
+        return Tools.RunAsync(TimeSpan.FromMinutes(3), "sh", ["-ec", (_functions + block).Replace("127.0.0.1:19530", address)], Folder,
+        [
+            ("EXECUTABLE", ServerProcess.Executable), ("SERVER", $"{_server?.Id}"), ("MILVUS_ADDRESS", address), ("NODE_NO_WARNINGS", "1"),
+            .. Variables.Select(variable => (variable.Key, variable.Value)),
+        ]);
+    }
+
     private async Task CheckOutputAsync(string block)
     {
-        var address = _server?.GrpcAddress ?? "";
-        var script = (_functions + block).Replace("127.0.0.1:19530", address);
-        var (code, output) = await Tools.RunAsync(
-            TimeSpan.FromMinutes(3), "sh", ["-ec", script], Folder,
-            ("EXECUTABLE", ServerProcess.Executable), ("SERVER", $"{_server?.Id}"), ("MILVUS_ADDRESS", address), ("NODE_NO_WARNINGS", "1"));
+        var (code, output) = await TryAsync(block);
         var expected = block.Split('\n').Where(line => line.StartsWith("# ", StringComparison.Ordinal))
             .Select(line => Regex.Escape(line[2..]).Replace("…", ".*"));
         Assert.True(

@@ -37,7 +37,7 @@ public sealed class ManualTests
         // The first page starts the server.
         string[] pages = ["operating/configuration", "full-text-search", "operating/tenants", "replacing-documents"];
         await using var shell = new ManualShell();
-        await shell.RunAsync(Blocks(Tutorial, "post()"));
+        await shell.RunAsync(ManualShell.Functions);
         await shell.RunAsync(pages.SelectMany(page => ManualShell.Blocks($"docs/{page}.md")));
     }
 

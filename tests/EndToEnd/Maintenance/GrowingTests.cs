@@ -33,7 +33,7 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
         _folder.Dispose();
     }
 
-    [ToolFact("minio", "etcd")]
+    [ToolFact("minio", "etcd", "curl", "jq")]
     public async Task Page_leads_from_a_library_to_three_shards_on_a_cluster()
     {
         await using var minio = await MinioServer.StartAsync();
@@ -176,8 +176,10 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
                 case ["minimilvus", .. var arguments]:
                     output.WriteLine(printed = await RunAsync(arguments));
                     break;
-                case ["post", var route, .. var body]:
-                    await PostAsync(route, JsonNode.Parse(string.Join(' ', body).Trim('\''))!);
+                case ["same_count", ..]:
+                    printed = await ExecuteAsync(
+                        [.. Command([])[..^2], "sh", "-c", ManualShell.Functions.Replace("127.0.0.1:19530", _proxy!.GrpcAddress) + line]);
+                    Assert.Equal($"{_ledger.Acked} rows\n{{\"code\":0,\"data\":{{}}}}\n", printed);
                     break;
                 default:
                     Assert.Matches(line[2..].Replace("…", ".*"), printed);
@@ -195,9 +197,11 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
         ServerProcess.Runner, ServerProcess.Executable, .. arguments,
     ];
 
-    private async Task<string> RunAsync(string[] arguments)
+    private Task<string> RunAsync(string[] arguments) => ExecuteAsync(Command(arguments));
+
+    private static async Task<string> ExecuteAsync(string[] command)
     {
-        var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(10), "env", Command(arguments)[1..]);
+        var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(10), command[0], command[1..]);
         Assert.True(code == 0, printed);
         return printed;
     }

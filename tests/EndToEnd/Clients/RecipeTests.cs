@@ -1,0 +1,161 @@
+using System.Text.Json.Nodes;
+
+namespace MiniMilvus.EndToEnd;
+
+/// <summary>Runs the recipes as printed, on a server that requires a login, with more rows than any query returns.</summary>
+public sealed class RecipeTests : IAsyncLifetime
+{
+    private const int Rows = 17_000;
+
+    /// <summary>Above 2^53, where a tool that reads numbers as doubles merges neighboring keys.</summary>
+    private const long FirstKey = 1L << 60;
+
+    private readonly ManualShell _shell = new() { Variables = { ["MILVUS_TOKEN"] = "root:A long password" } };
+    private readonly List<string> _undo = ManualShell.Blocks("docs/operating/undo.md"), _recipes = ManualShell.Blocks("docs/recipes.md");
+
+    private static IEnumerable<string> Original =>
+        Enumerable.Range(0, Rows).Select(i => $"{FirstKey + i} {(i % 2 == 0 ? "_default" : "old")}");
+
+    public async Task InitializeAsync()
+    {
+        await _shell.RunAsync(ManualShell.Functions, "minimilvus run --data data --common.security.authorizationEnabled true "
+            + "--common.security.defaultRootPassword 'A long password'");
+        foreach (var (partition, remainder) in new[] { ("_default", 0), ("old", 1) })
+        {
+            var rows = Enumerable.Range(0, Rows).Where(i => i % 2 == remainder).Select(i =>
+                $$"""{"id": {{FirstKey + i}}, "vector": [{{i}}, 1], "text": "a\\b {{i}}", "author": "{{(i < 100 ? "Poe" : "Austen")}}"}""");
+            await File.WriteAllTextAsync(Path.Combine(_shell.Folder, partition),
+                $$"""{"collectionName": "books", "partitionName": "{{partition}}", "data": [{{string.Join(',', rows)}}]}""");
+        }
+    }
+
+    public Task DisposeAsync() => _shell.DisposeAsync().AsTask();
+
+    [ToolFact("sh", "curl", "jq")]
+    public async Task Undo_leads_from_each_kind_of_mistake_to_the_repaired_collection()
+    {
+        (string Route, string Members)[] mistakes =
+        [
+            ("entities/delete", """ "filter": "id > 0" """), ("entities/upsert", """ "data": [{"id": 9, "vector": [9, 0]}] """),
+            ("jobs/import/create", """ "files": [["wrong.json"]] """), ("partitions/drop", """ "partitionName": "old" """),
+            ("collections/alter_properties", """ "properties": {"collection.ttl.seconds": 1} """),
+            ("collections/truncate", """ "dbName": "default" """),
+        ];
+        await File.WriteAllTextAsync(Path.Combine(_shell.Folder, "data/import/wrong.json"), """[{"id": 9, "vector": [9, 0]}]""");
+        await PostAsync("roles/create", """{"roleName": "reader"}""");
+        foreach (var (route, members) in mistakes)
+        {
+            await CreateBooksAsync();
+            await PostAsync("roles/grant_privilege_v2",
+                """{"roleName": "reader", "privilege": "Query", "dbName": "default", "collectionName": "books"}""");
+            await _shell.RunAsync(_undo[^3]); // The subscriber that must restart.
+            await MakeMistakeAsync(route, members);
+            await PostAsync("entities/insert", """{"collectionName": "books", "data": [{"id": 3, "vector": [3, 0]}]}""");
+            await RunAsync("rm -rf backup; minimilvus backup books --at $BEFORE --to backup --data data");
+
+            await _shell.RunAsync(_undo[1..^1]);
+
+            Assert.Equal(Original.Append("3 _default"), await KeysAsync("library"));
+            var grant = Assert.Single((await PostAsync("roles/describe", """{"roleName": "reader"}""")).AsArray());
+            Assert.Equal("books", $"{grant!["objectName"]}");
+
+            // A backup reaches the same history as a fork.
+            await RunAsync("minimilvus restore --from backup --address 127.0.0.1:19530 --collection b");
+            Assert.Equal(Original, await KeysAsync("b"));
+            var restored = await PostAsync("collections/describe", """{"collectionName": "b"}""");
+            Assert.DoesNotContain("ttl", $"{restored}", StringComparison.Ordinal);
+            await PostAsync("aliases/drop", """{"aliasName": "library"}""");
+            await PostAsync("collections/drop", """{"collectionName": "books"}""");
+            await PostAsync("collections/drop", """{"collectionName": "b"}""");
+        }
+    }
+
+    [ToolFact("sh", "curl", "jq")]
+    public async Task Undo_copies_all_lost_rows_back_and_keeps_the_fork_until_then()
+    {
+        await CreateBooksAsync();
+        await MakeMistakeAsync("entities/delete", """ "filter": "author == \"Austen\"" """);
+        await _shell.RunAsync(_undo[2]);
+
+        await AssertStopsAsync(_undo[^1].Replace(".author == \"Austen\"", ".author == \"Poe\""), "[0,16900] rows");
+        await AssertStopsAsync(_undo[^1].Replace("upsert books", "upsert missing"), "missing");
+        await _shell.RunAsync(_undo[^1]);
+
+        Assert.Equal(Original, await KeysAsync("books"));
+    }
+
+    [ToolFact("sh", "curl", "jq")]
+    public async Task Recipes_export_all_rows_and_change_the_model_and_the_index()
+    {
+        await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[0]);
+        await CreateBooksAsync();
+        await AssertStopsAsync("dump missing none", "missing");
+        await AssertStopsAsync("MILVUS_TOKEN=; dump books none", "auth check");
+        await _shell.RunAsync(_recipes[1..4]);
+        var exported = (await File.ReadAllLinesAsync(Path.Combine(_shell.Folder, "books.jsonl"))).Select(line => JsonNode.Parse(line)!);
+        Assert.Equal(
+            Enumerable.Range(0, Rows).Select(i => $"{FirstKey + i} a\\b {i} {i}"),
+            exported.Select(row => $"{row["id"]} {row["text"]} {row["vector"]![0]}").Order(StringComparer.Ordinal));
+
+        await AssertStopsAsync($"embed() {{ jq -c '.rows |= [.[0] | .vector = [1, 1, 1]]'; }}\n{_recipes[4]}", "] rows");
+        await _shell.RunAsync(_recipes[4]);
+        Assert.Equal(Original, await KeysAsync("library"));
+        var row = await PostAsync("entities/get", $$"""{"collectionName": "library", "id": [{{FirstKey}}]}""");
+        Assert.Equal("[5,1,0]", row[0]!["vector"]!.ToJsonString());
+
+        await _shell.RunAsync(_recipes[5..]);
+        Assert.Equal(Original, await KeysAsync("library"));
+        var index = (await PostAsync("indexes/describe", """{"collectionName": "library", "indexName": "vector"}"""))[0]!;
+        Assert.Equal($"HNSW {Rows}", $"{index["indexType"]} {index["indexedRows"]}");
+
+        // REST ignores a misplaced member, so only an error shows that the server reads this one.
+        Assert.Contains("'ef'", await RunAsync(_recipes[^1].Replace("200", "\"wide\"")), StringComparison.Ordinal);
+    }
+
+    private async Task CreateBooksAsync()
+    {
+        await PostAsync("collections/create", """{"collectionName": "books", "dimension": 2}""");
+        await PostAsync("partitions/create", """{"collectionName": "books", "partitionName": "old"}""");
+        await PostAsync("aliases/create", """{"collectionName": "books", "aliasName": "library"}""");
+        await PostAsync("entities/insert", "@_default");
+        await PostAsync("entities/insert", "@old");
+    }
+
+    private async Task MakeMistakeAsync(string route, string members)
+    {
+        await _shell.RunAsync(_undo[0]);
+        var first = await RunAsync("""post subscriptions/subscribe '{"collectionName": "books"}' | head -n 1""");
+        _shell.Variables["BEFORE"] = $"{JsonNode.Parse(first)!["timestamp"]}";
+        await PostAsync(route, $$"""{"collectionName": "books", {{members}} }""");
+        const string Count = """{"collectionName": "books", "outputFields": ["count(*)"], "consistencyLevel": "Strong"}""";
+        await Launcher.BackgroundProcess.WaitAsync([], async () =>
+            ((int)(await PostAsync("entities/query", Count))[0]!["count(*)"]! == Rows ? 1 : 0, $"{route} has changed no row"));
+    }
+
+    /// <summary>A failed check must end the recipe before its last request, which is the first to print a response.</summary>
+    private async Task AssertStopsAsync(string block, string error)
+    {
+        var (code, output) = await _shell.TryAsync(block);
+        Assert.NotEqual(0, code);
+        Assert.Contains(error, output, StringComparison.Ordinal);
+        Assert.DoesNotContain("\"code\":0", output, StringComparison.Ordinal);
+    }
+
+    private async Task<IEnumerable<string>> KeysAsync(string collection) =>
+        (await RunAsync($"""dump {collection} keys && jq -r '.rows[].id + " " + .partition' keys"""))
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal);
+
+    private async Task<JsonNode> PostAsync(string route, string body)
+    {
+        var answer = JsonNode.Parse(await RunAsync($"post {route} '{body}'"))!;
+        Assert.True((int)answer["code"]! == 0, $"{route}: {answer}");
+        return answer["data"]!;
+    }
+
+    private async Task<string> RunAsync(string script)
+    {
+        var (code, output) = await _shell.TryAsync(script);
+        Assert.True(code == 0, $"{script}: {output}");
+        return output;
+    }
+}
