@@ -198,7 +198,7 @@ public sealed class StreamingNodeRole(
             .Select(c => FaultReport.OfWrites(c.Name, "the log is damaged", AppendService.RepairAdvice)),
         .. from failed in _backoff.Errors
            where catalog.Current.AssignmentOf(failed.Key)?.NodeId == _node
-           let advice = "check its storage; if most replicas are damaged, see `minimilvus repair log --cut`"
+           let advice = "check its storage; if most replicas are damaged, see `minimilvus repair log`"
            select FaultReport.OfWrites(failed.Key.Name, "the log cannot be opened", advice) with { Error = failed.Value },
         .. from owner in _service.Owners
            let reason = owner.Throttle.Overload

@@ -44,7 +44,7 @@ public sealed class LogReplayTests
         var lost = await world.InsertAsync(segment, 2);
         await world.InsertAsync(segment, 3);
         await world.RollAsync();
-        await world.DamageAsync(lost);
+        await world.FlipAsync(lost, inHeader: true);
         Assert.Equal(ErrorKind.Corrupted, (await Assert.ThrowsAsync<MiniMilvusException>(() => BackedUpKeysAsync(world))).Kind);
         Assert.Single(await world.RepairLogAsync(cuts: true));
 
@@ -71,7 +71,7 @@ public sealed class LogReplayTests
         }
 
         await world.WriteAsync(new CommitTransactionBody(), transaction);
-        await world.DamageAsync(await world.InsertAsync(segment, 3));
+        await world.FlipAsync(await world.InsertAsync(segment, 3), inHeader: true);
 
         Assert.Single(await world.RepairLogAsync(cuts: true));
         Assert.Equal([1, 2], await BackedUpKeysAsync(world));

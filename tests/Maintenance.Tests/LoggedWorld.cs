@@ -348,16 +348,29 @@ internal sealed class LoggedWorld : IAsyncDisposable
     }
 
     /// <summary>Damages the block that holds an entry. In a bucket, turn off log compaction, which could copy the block first.</summary>
-    public async Task DamageAsync(LogPosition entry)
+    public async Task FlipAsync(LogPosition entry, bool inHeader)
     {
-        if (_isLocal)
-        {
-            await HurtAsync(entry);
-            return;
-        }
-
-        await _bucket.PutAsync((await BlockOfAsync(entry)).Key!, new(new byte[99]), PutCondition.Always, Never);
+        var (at, key) = (inHeader ? 20 : 80, (await BlockOfAsync(entry)).Key);
+        var bytes = key is null ? new byte[at + 1] : (await _bucket.GetAsync(key, Never)).ToArray();
+        bytes[at] ^= 1;
+        await (key is null ? HurtAsync(entry, at) : _bucket.PutAsync(key, new(bytes), PutCondition.Always, Never).AsTask());
     }
+
+    /// <summary>Records an earlier end of a finished segment, as <c>repair log --cut</c> did until 0.7.0.</summary>
+    public async Task EndSegmentAsync(LogPosition end)
+    {
+        var records = (await _meta.RangeAsync("", Never)).Entries.Where(e => e.Value.Span.IndexOf("lastEntry"u8) >= 0);
+        var stored = records.ElementAt((int)end.Segment);
+        var record = System.Text.Json.Nodes.JsonNode.Parse(stored.Value.Span)!;
+        record["lastEntry"] = end.Entry - 1;
+        await PutAsync(stored.Key, Encoding.UTF8.GetBytes(record.ToJsonString()));
+    }
+
+    /// <summary>Recovers the active segment, as after a crash.</summary>
+    public async Task TakeOverAsync() => _writer = await _log.OpenWriterAsync(PChannel.Name, new Term(++_term), Never);
+
+    /// <summary>Reads the retained entries as a server does.</summary>
+    public async Task<int> CountEntriesAsync() => await _log.ReadAsync(PChannel.Name, default, _writer!.Confirmed, Never).CountAsync();
 
     /// <summary>Stops the writer, applies <c>repair log</c>, starts the next writer, and returns what was lost.</summary>
     public async Task<List<LogLoss>> RepairLogAsync(bool cuts = false)

@@ -45,8 +45,8 @@ public sealed class BucketFaultTests
         await site.StopAsync();
         bucket.Place(bucket.Requests.First(r => r.Method == "PUT" && r.Key.Contains("/logs/", StringComparison.Ordinal)).Key, new byte[99]);
 
-        await site.ExpectAsync(1, "--cut", "repair", "log", "--accept-data-loss");
-        await site.ExpectAsync(1, "undoes the later inserts and deletes of 'c'", "repair", "log", "--cut");
+        await site.ExpectAsync(1, "1 entries lost", "repair", "log");
+        await site.ExpectAsync(1, "rows or deletes of 'c'", "repair", "log", "--cut");
         await site.ExpectAsync(0, "repaired", "repair", "log", "--cut", "--accept-data-loss");
 
         await site.StartAsync();

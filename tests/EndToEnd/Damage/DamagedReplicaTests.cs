@@ -6,7 +6,7 @@ namespace MiniMilvus.EndToEnd.Damage;
 public sealed class DamagedReplicaTests
 {
     [Fact]
-    public async Task Cut_keeps_the_entries_of_the_only_intact_replica()
+    public async Task Repair_keeps_the_entries_of_the_only_intact_replica()
     {
         using var folder = new DataFolder();
         var port = ReservedPorts.Take();
@@ -47,8 +47,8 @@ public sealed class DamagedReplicaTests
                 await failing.WaitForLogAsync("cannot open in term");
             }
 
-            Assert.Contains("2 of its 3 replicas are damaged", await CutAsync(), StringComparison.Ordinal);
-            Assert.Contains("nothing to repair", await CutAsync(), StringComparison.Ordinal);
+            Assert.Contains("rejects its replica", await RepairAsync(), StringComparison.Ordinal);
+            Assert.Contains("nothing to repair", await RepairAsync(), StringComparison.Ordinal);
             running.Add(await ServerProcess.StartAsync(Command(folder.Data, settings)));
             await InsertAsync(rows, "new-key");
             await rows.LoadAsync();
@@ -62,8 +62,8 @@ public sealed class DamagedReplicaTests
         void LaunchStore((string Folder, int Port) store) => running.Add(ServerProcess.Launch(Command(
             store.Folder, "--roles", "logstore", "--coordinator", $"127.0.0.1:{port}", "--grpc-port", $"{store.Port}")));
 
-        async Task<string> CutAsync() =>
-            (await Verbs.RunAsync(["repair", "log", "--cut", "--accept-data-loss", "--data", folder.Data, .. settings])).Output;
+        async Task<string> RepairAsync() =>
+            (await Verbs.RunAsync(["repair", "log", "--accept-data-loss", "--data", folder.Data, .. settings])).Output;
 
         async Task KillAllAsync()
         {
