@@ -11,11 +11,11 @@ namespace MiniMilvus.Maintenance.Tests;
 /// <summary>A server, a backup, verification and a repair agree on which damage matters (D8, D9).</summary>
 public sealed class RetainedLogTests
 {
-    public static TheoryData<bool, bool, bool> Cases => new(
+    public static IEnumerable<object[]> Cases =>
         from isLocal in new[] { true, false }
         from inHeader in new[] { true, false }
         from isActive in new[] { true, false }
-        select (isLocal, inHeader, isActive));
+        select new object[] { isLocal, inHeader, isActive };
 
     [Theory]
     [MemberData(nameof(Cases))]

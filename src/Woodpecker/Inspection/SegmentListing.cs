@@ -16,8 +16,6 @@ internal sealed class SegmentListing(string log, long segment)
 
     public SegmentObjects Blocks { get; } = new(log, segment);
 
-    public IEnumerable<string> Names => _copiesWithIndex;
-
     /// <summary>Returns the size of each part of the named copy, by part number.</summary>
     public IReadOnlyDictionary<int, long> PartsOf(string name) =>
         _partSizesByCopy.TryGetValue(name, out var parts) ? parts : new Dictionary<int, long>();
