@@ -219,8 +219,8 @@ internal sealed class CollectionCut
     private async ValueTask<Timestamp> FindTickAsync(BackupPoint point, Timestamp logged, DateTimeOffset now, CancellationToken ct)
     {
         var segments = Collections.SelectMany(c => _catalog.SegmentsOf(c.Id).Values).ToList();
-        var latest = Collections.Select(CollectionHistory.LastChangeOf).Concat(segments.Select(s => Timestamp.Later(s.MaxTick, s.PurgedUntil)))
-            .Append(logged).Max();
+        var latest = Collections.Select(CollectionHistory.LastChangeOf).Append(logged)
+            .Concat(segments.Select(s => Timestamp.Later(s.MaxTick, s.PurgedUntil))).Max();
         foreach (var channel in Collections.SelectMany(c => c.Channels))
         {
             latest = Timestamp.Later(latest, _catalog.CheckpointOf(channel)?.Tick ?? Timestamp.Zero);
