@@ -48,6 +48,11 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
 
         var source = await stores.OwnAsync(from, ct);
         stored = await ReadSourceAsync(ct); // Another move may have finished before this one became the owner.
+        if (stored.Move?.To == to)
+        {
+            return await ActivateAsync(await stores.OwnAsync(to, ct), ct); // The put of a killed attempt can arrive this late.
+        }
+
         var known = await DeploymentMark.FindAsync(source, ct);
         if (known?.Id == stored.Id && known.Move is { State: CopyState.Retired } decided && decided.Number > (stored.Move?.Number ?? 0))
         {
