@@ -9,6 +9,7 @@ using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Meta;
 using MiniMilvus.Woodpecker.Inspection;
 
 namespace MiniMilvus.Maintenance.Backups;
@@ -58,24 +59,28 @@ internal sealed class CollectionCut
         // A write can depend on the catalog, like an insert into a new partition, and the catalog on a write, like the drop of a
         // partition whose rows were copied. So the tick is chosen around the read of the catalog (D8):
         //
-        //   last tick ──► CATALOG ──► last tick ──► later catalog
-        //   the minimum               the maximum   lowers the maximum to just before its first change
+        //   earlier catalog ──► earlier tick ──► CATALOG ──► later tick ──► later catalog
+        //
+        // The later tick fits if the catalog has not changed by then. The earlier one fits once it is raised to the catalog's last change,
+        // unless that change has left no timestamp.
         var known = await source.ReadMetadataAsync(ct);
-        var minimum = await source.LastTickAsync(await source.InspectAsync(select(CatalogSnapshot.Of(known)), known, ct), ct);
+        var earlier = CatalogSnapshot.Of(known);
+        var earlierTick = await source.LastTickAsync(await source.InspectAsync(select(earlier), known, ct), ct);
         var catalog = CatalogSnapshot.Of(known = await source.ReadMetadataAsync(ct));
         var cut = new CollectionCut(source, catalog, select(catalog));
         var inspected = await source.InspectAsync(cut.Collections, known, ct);
-        var maximum = await source.LastTickAsync(inspected, ct);
+        var laterTick = await source.LastTickAsync(inspected, ct);
         var later = await source.ReadMetadataAsync(ct);
-        maximum = ChangesIn(CatalogSnapshot.Of(later)).Except(ChangesIn(catalog)).Where(change => change > Timestamp.Zero)
-            .Select(change => new Timestamp(change.Value - 1)).Append(maximum).Min();
+        var logged = DefinitionsIn(later).SequenceEqual(DefinitionsIn(known)) ? Timestamp.Later(earlierTick, laterTick)
+            : HasRemovals(earlier, catalog) ? throw MiniMilvusException.Unavailable("collections or aliases keep being dropped")
+            : ChangesIn(catalog).Append(earlierTick).Max();
         foreach (var (log, begin) in (await source.InspectAsync(cut.Collections, later, ct)).Zip(inspected.Select(l => l.TruncatedUntil)))
         {
             var shards = cut.Collections.SelectMany(c => c.Channels).Where(c => c.PChannel.Name == log.Name);
             cut._sources.Add((log, shards.Min(c => catalog.CheckpointOf(c)?.Position ?? begin!.Value)));
         }
 
-        cut.Tick = await cut.FindTickAsync(point, Timestamp.Later(minimum, maximum), now, ct);
+        cut.Tick = await cut.FindTickAsync(point, logged, now, ct);
         var knownFrom = cut.Collections.Select(HistoryStartOf).DefaultIfEmpty().Max();
         if (cut.Tick < knownFrom)
         {
@@ -192,8 +197,15 @@ internal sealed class CollectionCut
             .Where(p => p.State == DdlState.Created).Select(p => p.CreatedAt).DefaultIfEmpty().Min());
 
     private static IEnumerable<Timestamp> ChangesIn(CatalogSnapshot catalog) => catalog.Collections.Values
-        .Where(c => c.State == DdlState.Created).SelectMany(c => CollectionHistory.ChangesOf(c).Append(c.UpdatedAt))
+        .Where(c => c.State == DdlState.Created).Select(c => Timestamp.Later(CollectionHistory.LastChangeOf(c), c.UpdatedAt))
         .Concat(catalog.Aliases.Values.Select(alias => alias.CreatedAt));
+
+    private static IEnumerable<(string Key, long Revision)> DefinitionsIn(MetaRange metadata) => metadata.Entries
+        .Where(entry => CatalogKeys.KindOf(entry.Key) is CatalogKeyKind.Collection or CatalogKeyKind.Alias)
+        .Select(entry => (entry.Key, entry.ModRevision));
+
+    private static bool HasRemovals(CatalogSnapshot before, CatalogSnapshot after) => before.Aliases.Keys.Except(after.Aliases.Keys).Any()
+        || before.Collections.Values.Any(c => c.State == DdlState.Created && after.FindCollection(c.Id)?.State != DdlState.Created);
 
     /// <summary>An unreadable file is damage only if the catalog still references it. Otherwise the backup must restart.</summary>
     private async Task SkipDamageAsync(CollectionId collection, string path, string effect, Func<Task> read, CancellationToken ct)

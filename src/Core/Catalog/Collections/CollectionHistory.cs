@@ -31,11 +31,9 @@ public static class CollectionHistory
         (collection.DroppedPartitions ?? []).Where(p => p.DroppedAt > at).SelectMany(p => p.Retained ?? []);
 
     /// <summary>From this timestamp on, <see cref="At"/> returns the current state.</summary>
-    public static Timestamp LastChangeOf(CollectionRecord collection) => ChangesOf(collection).Max();
-
-    internal static IEnumerable<Timestamp> ChangesOf(CollectionRecord collection) =>
+    public static Timestamp LastChangeOf(CollectionRecord collection) =>
         collection.Partitions.Where(p => p.State == DdlState.Created).Select(p => p.CreatedAt)
             .Concat((collection.DroppedPartitions ?? []).Select(p => p.DroppedAt))
             .Concat((collection.FormerTimesToLive ?? []).Select(former => former.Until))
-            .Append(collection.CreatedAt);
+            .Aggregate(collection.CreatedAt, Timestamp.Later);
 }
