@@ -30,6 +30,7 @@ internal enum Edit
     /// <summary>Imports rows, and then deletes those that the partition had.</summary>
     ReplaceRows,
 
+    /// <summary>Creates an alias, deletes rows, and then drops the former alias, which leaves no timestamp in the catalog.</summary>
     ReplaceAlias,
 }
 
@@ -256,6 +257,8 @@ internal sealed class CollectionEditor(SimWorld world, SimClient client, Random 
         var former = State.Aliases;
         await client.UntilOkAsync($"create {alias}", (s, c) => s.CreateAlias(new() { CollectionName = name, Alias = alias }, c));
         Record(State with { Aliases = former.Add(alias) });
+        await NowAsync();
+        await DeleteAsync([.. State.Rows.Take(2)], partition: "");
         foreach (var old in former)
         {
             await client.UntilOkAsync($"drop {old}", (s, c) => s.DropAlias(new() { Alias = old }, c));

@@ -25,6 +25,7 @@ internal sealed class MoveRun(SimWorld world, Random random) : IFaultPlan
 
     /// <summary>The longest time for which the request of a killed process can still take effect.</summary>
     private static readonly TimeSpan s_lateness = TimeSpan.FromSeconds(3.1);
+    private static readonly string[] s_uncertain = [FaultKinds.FailAfter, FaultKinds.Kill];
 
     private readonly SimClient _client = new(world, new Random(world.Seed), "mover");
     private readonly SimOperator _operator = new(world, "move");
@@ -65,16 +66,17 @@ internal sealed class MoveRun(SimWorld world, Random random) : IFaultPlan
         var call = _calls[kind] = _calls.GetValueOrDefault(kind) + 1;
         var isPut = station.EndsWith("put", StringComparison.Ordinal);
         var odds = isMark ? 2 : call > 8 ? 150 : isPut ? 4 : StationMap.Changes(step) ? 12 : 40;
-        if (_faults == FaultsMax || !_seen.Add((kind, call)) || random.Next(odds) > 0)
+        var losesReservation = isMark && _place.Data == StorageType.Local && !_seen.Contains((kind, 1)) && world.Seed % 2 == 1;
+        if (!_seen.Add((kind, call)) || (!losesReservation && (_faults >= FaultsMax || random.Next(odds) > 0)))
         {
             return null;
         }
 
-        var faults = FaultKinds.Applicable(station);
-        var fault = isMark && random.Next(2) == 0 ? FaultKinds.FailAfter : faults[random.Next(faults.Count)];
+        // The put of a mark may decide the move, so its outcome is often unknown, or it arrives after its sender's death.
+        string[] faults = [.. FaultKinds.Applicable(station), .. Enumerable.Repeat(s_uncertain, isMark ? 4 : 0).SelectMany(f => f)];
+        var fault = losesReservation ? FaultKinds.FailAfter : faults[random.Next(faults.Length)];
         (_faults, _struckAt) = (_faults + 1, world.Scheduler.Now);
-        var isReservation = isMark && _place.Data == StorageType.Local && _seen.Count(seen => seen.Station == kind) == 1;
-        Happened.Shared.AddIf(isReservation && fault == FaultKinds.FailAfter, ReservationReplyLost);
+        Happened.Shared.AddIf(losesReservation, ReservationReplyLost);
         return fault;
     }
 

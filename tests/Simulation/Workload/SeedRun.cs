@@ -134,10 +134,11 @@ internal sealed class SeedRun
         await CatchUpAsync();
         subscribers.ForEach(subscriber => subscriber.IsStopped = true);
         await (backups?.FinishAsync() ?? Task.CompletedTask);
-        if (_size.WithFaults && (_world.Operations < OperationsMin / Cost || faults.Struck < FaultsMin))
+        var operationsMin = Math.Min(OperationsMin, _size.Operations) / Cost;
+        if (_size.WithFaults && (_world.Operations < operationsMin || faults.Struck < FaultsMin))
         {
             _world.Violations.Add("a seed is full",
-                $"{_world.Operations} operations and {faults.Struck} faults; expected at least {OperationsMin / Cost} and {FaultsMin}");
+                $"{_world.Operations} operations and {faults.Struck} faults; expected at least {operationsMin} and {FaultsMin}");
         }
 
         Task CatchUpAsync() =>
