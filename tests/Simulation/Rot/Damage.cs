@@ -113,7 +113,7 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
             foreach (var file in files)
             {
                 var isReplicated = file.First() != file.Key;
-                var where = file.Key.Contains("/sealed-") ? "a sealed copy" : "a log";
+                var where = file.Key.Count(c => c == '/') == 4 ? "a sealed copy" : "a log";
                 var whole = new Damage("", "", []) { Log = log };
                 if (blocks[file.Key] is [] || file.Key.EndsWith(".wal", StringComparison.Ordinal))
                 {

@@ -112,11 +112,7 @@ internal sealed class DamagedCopy
         Require(Saves, missing.Any() ? $"the backup lacks {string.Join(", ", missing.Select(c => c.Name))}; {backup}" : null);
         Require(Saves, serverWorks && !isComplete ? $"a server works, but the backup is incomplete; {backup}" : null);
         Require(Saves, isComplete && _damage.IsOfMetadata && Served.Count == 0 ? "the backup of rejected metadata is complete" : null);
-        foreach (var (name, rows) in _damage.IsOfMetadata && !isComplete ? [] : saved)
-        {
-            Require(Saves, expected.FindUnannounced(name, rows));
-        }
-
+        saved.ToList().ForEach(rows => Require(Saves, expected.FindUnannounced(rows.Key, rows.Value)));
         Count(PartialBackup, !isComplete && saved.Count > 0);
     }
 
@@ -141,6 +137,8 @@ internal sealed class DamagedCopy
 
     private async Task RepairAsync(Printed verified, Rows servable)
     {
+        // No command advises a cut. An operator chooses it to keep a prefix of the log, at the price of intact rows.
+        var cuts = servable.Count < RotServer.Collections.Length && _world.Random.Next(3) == 0;
         var (applied, announced) = (new List<string>(), new List<string>());
         for (var pass = 0; pass < 3 && verified.Says("`minimilvus repair"); pass++)
         {
@@ -148,7 +146,8 @@ internal sealed class DamagedCopy
             foreach (var repair in (string[])[RotOperator.Metadata, RotOperator.Log, RotOperator.Segments])
             {
                 // The others reject metadata that needs a repair.
-                if (verified.Says($"`minimilvus repair {repair}`") && !applied.Contains(repair) && await ApplyAsync(repair))
+                if (verified.Says($"`minimilvus repair {repair}`") && !applied.Contains(repair)
+                    && await ApplyAsync(cuts && repair == RotOperator.Log ? RotOperator.Cut : repair))
                 {
                     break;
                 }
@@ -165,7 +164,8 @@ internal sealed class DamagedCopy
 
         var repairsLog = applied.Contains(RotOperator.Log) || applied.Contains(RotOperator.Cut);
         Require(Recovers, repairsLog && verified.Says("`minimilvus repair log`") ? $"verify advises the repair again; {verified}" : null);
-        await ServeRepairedAsync(servable, announced, repairsLog, $"after [{string.Join(", ", applied)}], verify: {verified}");
+        var context = $"after [{string.Join(", ", applied)}], verify: {verified}";
+        await ServeRepairedAsync(applied.Contains(RotOperator.Cut) ? [] : servable, announced, repairsLog, context);
         applied.ForEach(repair => Happened.Shared.Add(RepairedBy(repair)));
 
         async Task<bool> ApplyAsync(string repair)
@@ -174,7 +174,7 @@ internal sealed class DamagedCopy
             var isDone = plan.Code == 1 && (await _operator.RepairAsync(repair, accepts: true)).Code == 0;
             applied.AddRange(isDone ? [repair] : []);
             announced.AddRange(isDone ? plan.Lines : []);
-            return isDone || (plan.Says("add --cut") && await ApplyAsync(RotOperator.Cut));
+            return isDone;
         }
     }
 

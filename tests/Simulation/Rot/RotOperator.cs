@@ -38,7 +38,7 @@ internal sealed class RotOperator(SimWorld world)
             ?? RepairVerb.RunAsync(command, name: null, accepts, default, cuts: what == Cut);
     });
 
-    /// <summary>Returns the rows of each saved collection. A backup that fails has saved none.</summary>
+    /// <summary>Returns the rows of each collection that was saved without a gap. A backup that fails has saved none.</summary>
     public async Task<(Printed Result, Dictionary<string, Dictionary<long, long>> Saved)> BackupAsync()
     {
         var (stores, saved) = (new Dictionary<CollectionId, IObjectStore>(), new Dictionary<string, Dictionary<long, long>>());
@@ -52,6 +52,11 @@ internal sealed class RotOperator(SimWorld world)
             foreach (var id in manifest.Collections)
             {
                 var backup = await BackupReader.OpenAsync(stores[id], default);
+                if (!backup.Manifest.Gaps.IsEmpty)
+                {
+                    continue;
+                }
+
                 var rows = saved[backup.Manifest.Collection.Name] = [];
                 await foreach (var batch in backup.RowsAsync(backup.Manifest.Segments, 1 << 20, default))
                 {
@@ -61,7 +66,7 @@ internal sealed class RotOperator(SimWorld world)
                 }
             }
 
-            await command.Output.WriteLineAsync($"left out: {string.Join("; ", manifest.LeftOut)}");
+            await command.Output.WriteLineAsync($"gaps: {string.Join("; ", manifest.Gaps)}");
             return isComplete ? 0 : 1;
         });
         return (result, saved);

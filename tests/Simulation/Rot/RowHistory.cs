@@ -24,7 +24,7 @@ internal sealed class RowHistory : SimSeams
     private static readonly Regex[] s_announcements =
     [
         new($@"^LOST log '(?<log>[^']+)', entries (?<from>\d+/\d+)\.\.(?<to>\d+/\d+): .*rows or deletes of {Names}"),
-        new($@"^LOST .*ending log '(?<log>[^']+)' at (?<from>\d+/\d+) undoes the later inserts and deletes of {Names}"),
+        new($@"^LOST log '(?<log>[^']+)', entries (?<from>\d+/\d+)\.\.\S+ and any later ones: .*rows or deletes of {Names}"),
         new($@"^LOST segment \d+ of {Names}: .*up to (?<rows>\d+) rows with keys {Keys}, .* from (?<after>{Time}) to (?<until>{Time})"),
         new($@"^LOST delete file \d+ of {Names}: .*up to (?<deletes>\d+) keys {Keys} that were deleted or replaced until (?<until>{Time})"),
         new($"^LOST collection {Names}"),
@@ -43,9 +43,9 @@ internal sealed class RowHistory : SimSeams
 
     public long Next { get; set; } = 1;
 
-    /// <summary>Whether a line of a repair says that rows or deletes are lost, or advises a cut.</summary>
+    /// <summary>Whether a line of a repair says that rows or deletes are lost.</summary>
     public static bool IsDestructive(string line) =>
-        (line.StartsWith("LOST", StringComparison.Ordinal) && !line.Contains("no rows or deletes are lost")) || line.Contains("add --cut");
+        line.StartsWith("LOST", StringComparison.Ordinal) && !line.Contains("no rows or deletes are lost");
 
     public RowHistory Copy()
     {
