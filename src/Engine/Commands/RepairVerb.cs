@@ -100,7 +100,8 @@ internal static class RepairVerb
         var what = lost.Collections.Count == 0
             ? "no rows or deletes are lost: every collection has flushed them"
             : $"rows or deletes of {string.Join(", ", lost.Collections.Select(c => $"'{c}'"))}, unless they were already flushed";
-        return $"log '{loss.Log.Name}', entries {lost.From}..{lost.Until with { Entry = lost.Until.Entry - 1 }}: {why}{what}";
+        var last = $"{lost.Until with { Entry = lost.Until.Entry - 1 }}{(lost.IsOpenEnded ? " and any later ones" : "")}";
+        return $"log '{loss.Log.Name}', entries {lost.From}..{last}: {why}{what}";
     }
 
     /// <summary>The metadata's folder too, when it is read there: its owner could be changing it.</summary>

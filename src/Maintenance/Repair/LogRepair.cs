@@ -131,11 +131,11 @@ public sealed class LogRepair(LogInspector logs, Func<CancellationToken, ValueTa
         foreach (var free in givenUp)
         {
             var losing = Losing(log, free.Until == openEnd ? LogPosition.Max : free.Until, free.Before, catalog);
-            var next = new LostEntries(free.From, free.Until, free.IsDamaged, losing);
+            var next = new LostEntries(free.From, free.Until, free.IsDamaged, losing) { IsOpenEnded = free.Until == openEnd };
             if (described is [.., var last] && last.Until == next.From && last.IsDamaged == next.IsDamaged
                 && last.Collections.SequenceEqual(next.Collections))
             {
-                described[^1] = last with { Until = next.Until };
+                described[^1] = next with { From = last.From };
             }
             else
             {

@@ -11,4 +11,7 @@ namespace MiniMilvus.Maintenance.Repair;
 public sealed record LostEntries(LogPosition From, LogPosition Until, bool IsDamaged, IReadOnlyList<string> Collections)
 {
     public long Count => Until.Entry - From.Entry;
+
+    /// <summary>Whether later entries may be lost too, because nothing records the end of the log.</summary>
+    internal bool IsOpenEnded { get; init; }
 }
