@@ -41,6 +41,12 @@ internal sealed class SegmentRepair(RepairSource source)
         return [.. steps.OfType<RepairStep>()];
     }
 
+    /// <summary>Whether no server reads the file. Rows that are not flushed yet lie above the checkpoint.</summary>
+    public static bool IsObsolete(CatalogSnapshot catalog, DeleteFileRecord file) =>
+        file.Inherited is null && file.Until <= catalog.CheckpointOf(file.Channel)?.Position
+        && !catalog.SegmentsOf(file.Collection).Values
+            .Any(s => s.State == SegmentState.Flushed && s.Channel == file.Channel && CompactionPlanner.Concerns(file, s));
+
     private static MetaOperation Put(SegmentRecord segment) =>
         new MetaOperation.Put(CatalogKeys.Segment(segment.Collection, segment.Id), CatalogCodec.Encode(segment));
 
@@ -105,6 +111,14 @@ internal sealed class SegmentRepair(RepairSource source)
             return new(Consent.Change, $"DAMAGED {name}: {problem}; the server will rebuild it from the log")
             {
                 Records = [Put(file with { IsDamaged = true })],
+            };
+        }
+
+        if (copies.TrueForAll(copy => IsObsolete(_catalog, copy)))
+        {
+            return new(Consent.Change, $"DAMAGED {name}: {problem}; it affects no segment, and is discarded")
+            {
+                Records = copies.ConvertAll(f => new MetaOperation.Delete(KeyOf(f))),
             };
         }
 
