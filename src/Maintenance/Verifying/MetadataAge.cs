@@ -33,6 +33,13 @@ internal sealed class MetadataAge(
             return mismatch;
         }
 
+        // The progress marks rule out an unmounted folder or a wrong bucket. A new server may have written both since the first read.
+        if (marks.Count > 0 && DeploymentMark.Find(metadata) is { IsPlaced: true }
+            && (deployment ?? await DeploymentMark.FindAsync(objects, ct)) is null)
+        {
+            return new($"storage: {place} has no {DeploymentMark.ObjectKey}");
+        }
+
         var evidence = ProgressMark.FindUnreached(marks, ProgressMark.In(metadata))
             ?? await FindUnrecordedLogAsync(metadata, findsUnknown: marks.Count == 0 || folder is not null, ct)
             ?? (marks.Count == 0 ? await FindUnknownCollectionAsync(metadata, ct) : null);
