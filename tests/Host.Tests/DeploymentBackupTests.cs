@@ -1,6 +1,9 @@
 using System.Text.Json;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Cli;
+using MiniMilvus.Segments.Backups;
+using MiniMilvus.Storage.Disk;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;
 
@@ -225,6 +228,44 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
 
         await Assert.ThrowsAsync<MiniMilvusException>(() => RestoreAsync(new(Backup, _target.Server.GrpcAddress, null, null, false)));
         Assert.Equal("[]", await _target.TextAsync("collections/list", "{}"));
+    }
+
+    [Fact]
+    public async Task Lost_file_makes_the_backup_and_its_restore_incomplete()
+    {
+        await _source.PostAsync("collections/release", "books", "'dbName': 'shop'");
+        await InsertAsync("shop", 20);
+        await _source.PostAsync("collections/flush", "books", "'dbName': 'shop'");
+        var id = (await _source.PostAsync("collections/describe", "books", "'dbName': 'shop'")).GetProperty("collectionID");
+        await _source.Server.DisposeAsync();
+        Directory.Delete(Path.Combine(_source.Folder, "objects", "segments", $"{id}"), recursive: true);
+        using var output = new StringWriter();
+
+        Assert.Equal(1, await BackupVerb.BackupAllAsync(TestHost.In(_source.Folder), Backup, output, TimeProvider.System, default));
+
+        Assert.Contains("INCOMPLETE collection 'books' of database 'shop': up to", output.ToString(), StringComparison.Ordinal);
+        foreach (var request in new[] { Resume with { IsCheck = true }, new($"{Backup}/collections/{id}", "", null, null, true), Resume })
+        {
+            output.GetStringBuilder().Clear();
+            Assert.Equal(1, await BackupVerb.RestoreAsync(request, output, TimeProvider.System, default));
+            Assert.Contains("rows are missing", output.ToString(), StringComparison.Ordinal);
+        }
+
+        Assert.Equal("2,3", await KeysAsync("default"));
+    }
+
+    [Fact]
+    public async Task Collection_that_an_earlier_release_left_out_is_a_gap()
+    {
+        await BackUpAsync();
+        var store = await LocalObjectStore.OpenAsync(new RealDisk(Backup), "objects", default);
+        var manifest = DeploymentManifest.Decode((await store.GetAsync(DeploymentManifest.Key, default)).Span) with
+        {
+            LeftOut = ["collection 'old' of database 'default', whose files are damaged; run doctor"],
+        };
+        await store.PutAsync(DeploymentManifest.Key, new(manifest.Encode()), PutCondition.Always, default);
+
+        Assert.Equal(1, await BackupVerb.RestoreAsync(Resume with { IsCheck = true }, TextWriter.Null, TimeProvider.System, default));
     }
 
     [Theory]
