@@ -10,7 +10,7 @@ internal enum StretchKind
     /// <summary>Entries that a server needs, and that no copy has.</summary>
     Lost,
 
-    /// <summary>Damage that loses no entry, but can keep a server from opening or reading the segment.</summary>
+    /// <summary>Damage that loses no entry, as in a file header or footer. It can keep a server from opening the segment.</summary>
     Malformed,
 
     /// <summary>Damaged or missing bytes that no server reads: below the truncation point, or beyond the segment's end.</summary>

@@ -28,7 +28,7 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
         {
             await Task.WhenAll(_replicas.Select(replica => replica.AdvanceAsync(next, ct)));
             var ahead = _replicas.Select(replica => replica.Block).OfType<BlockInspection>().MinBy(block => block.First);
-            var ended = _replicas.Count(replica => replica is { Block: null, Outage: null, IsSound: true });
+            var ended = _replicas.Count(replica => replica is { Block: null, Outage: null, Damage: null });
             var problems = _replicas.SelectMany(replica => replica.TakeProblems()).ToList();
             if (ahead?.First != next && (next < request.Confirmed || ahead is not null || ended < set.Size.FenceReplies))
             {
@@ -38,7 +38,7 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
                         $"log segment {id}: entry {next.Entry} may be on log store {silent.Store}, which cannot be read: {silent.Outage}");
                 }
 
-                var problem = string.Join("; ", ["no log store has it intact", .. problems]);
+                var problem = string.Join("; ", ["no log store has it intact", .. _replicas.Select(r => r.Damage).OfType<string>()]);
                 yield return BlockInspection.Missing(id.Log, next, $"expected entry {next.Entry}, but {problem}");
                 problems = [];
             }
@@ -79,8 +79,8 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
 
         public string? Outage { get; set; }
 
-        /// <summary>False if it ends in damage, so that it cannot vouch for the end of the segment (W5).</summary>
-        public bool IsSound { get; private set; } = true;
+        /// <summary>The damage after its last intact block. Such a replica cannot vouch for the end of the segment (W5).</summary>
+        public string? Damage { get; private set; }
 
         public async Task AdvanceAsync(LogPosition next, CancellationToken ct)
         {
@@ -92,16 +92,16 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
                     _hasEnded = !await _blocks.MoveNextAsync() || _blocks.Current.Header.IsEmpty;
                     if (!_hasEnded && _blocks.Current is var found)
                     {
-                        IsSound = found.Verdict == BlockVerdict.Intact;
-                        Block = IsSound ? found : null;
-                        _problems.AddRange(IsSound ? [] : [$"the replica on log store {store} is corrupt at offset {found.Offset}"]);
+                        Block = found.Verdict == BlockVerdict.Intact ? found : null;
+                        Damage = Block is null ? $"the replica on log store {store} is corrupt at offset {found.Offset}" : null;
+                        _problems.AddRange(Damage is null ? [] : [Damage]);
                     }
                 }
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
-                (_hasEnded, IsSound) = (true, false);
-                _problems.Add($"log store {store} rejects its replica: {e.Message}");
+                _hasEnded = true;
+                _problems.Add(Damage = $"log store {store} rejects its replica: {e.Message}");
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
             {

@@ -123,7 +123,7 @@ internal static class RetainedLog
         var kind = log.IsDeleted || end <= log.TruncatedUntil || first.Segment < log.TruncatedUntil?.Segment ? StretchKind.Unneeded
             : isOpenEnded ? StretchKind.Lost
             : until > first ? until <= log.TruncatedUntil ? StretchKind.Unneeded : StretchKind.Lost
-            : first >= end ? StretchKind.Unneeded
+            : first >= end && blocks is not [{ EntryCount: 0, Header.IsEmpty: false }] ? StretchKind.Unneeded // That may be the footer.
             : StretchKind.Malformed;
         return new(kind, first, Math.Max(until.Entry - first.Entry, isOpenEnded ? 1 : 0), blocks) { IsOpenEnded = isOpenEnded };
     }

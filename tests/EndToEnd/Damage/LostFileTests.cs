@@ -39,7 +39,7 @@ public sealed class LostFileTests : IAsyncLifetime
         await _site.ExpectAsync(1, "in use", "repair", "segments", "--accept-data-loss");
         await _site.StopAsync();
 
-        await _site.ExpectAsync(1, Command, "backup", "c", "--to", _site.PathOf("failed"));
+        await _site.ExpectAsync(1, "INCOMPLETE up to 2 rows are missing", "backup", "c", "--to", _site.PathOf("incomplete"));
         var before = Verbs.Hashes(_site.Data);
         await _site.ExpectAsync(1, "loses up to 2 rows with keys from 1 to 2", "repair", "segments");
         await _site.ExpectAsync(1, "of 'c', snapshot 's', 'fork'", "repair", "segments", "--confirm");
