@@ -380,7 +380,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
         var losses = await repair.FindAsync(null, Never).ToListAsync();
         foreach (var loss in losses)
         {
-            var source = new RepairSource((await MetadataAsync(Never))!, Objects, null, _ => Inspector);
+            var source = await ReadForRepairAsync();
             await (_isLocal
                 ? repair.RepairAsync(loss, Never).ToListAsync().AsTask()
                 : RepairStep.ApplyAsync([await LogRepair.PlanAsync(source, loss, Never)], _meta, Objects, Never));
@@ -389,6 +389,8 @@ internal sealed class LoggedWorld : IAsyncDisposable
         await RollAsync();
         return losses;
     }
+
+    public async Task<RepairSource> ReadForRepairAsync() => new((await MetadataAsync(Never))!, Objects, null, _ => Inspector);
 
     public void Lose(SegmentRecord record) =>
         File.Delete(Directory.EnumerateFiles(_folder.Path, Path.GetFileName(record.ManifestPath), SearchOption.AllDirectories).Single());

@@ -1,6 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Backups;
@@ -75,6 +76,20 @@ public sealed class RetainedLogTests
 
         Assert.Empty(Assert.Single(loss.Entries).Collections);
         Assert.Equal([1, 2, 3], (await BackUpAsync(world)).Keys);
+    }
+
+    [Fact]
+    public async Task Repair_that_was_interrupted_before_its_record_can_be_repeated()
+    {
+        await using var world = await LoggedWorld.StartAsync(isLocal: false, compactsLog: false);
+        await world.FlipAsync((await InsertAsync(world, 1, 2, 3))[1], inHeader: true);
+        var source = await world.ReadForRepairAsync();
+        var step = await LogRepair.PlanAsync(source, await world.RepairOfBucket.FindAsync(null, default).SingleAsync(), default);
+        await RepairStep.ApplyAsync([step with { Records = [] }], null, world.Objects, default);
+
+        Assert.Null(await new MetadataAge("bucket", world.Objects, null, source.Logs, _ => new(source.Metadata)).FindProblemAsync(default));
+        Assert.Single(await world.RepairLogAsync());
+        Assert.Equal([1, 3], (await BackUpAsync(world)).Keys);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.LogStore;
 using MiniMilvus.Woodpecker.Quorum;
 
@@ -24,7 +25,7 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
             _replicas.Add(new(store, scan) { Outage = health.IsSuspected(store) && spare-- > 0 ? "it has not answered recently" : null });
         }
 
-        while (true)
+        for (var (number, offset) = (0L, (long)SegmentHeader.Bytes); ;)
         {
             await Task.WhenAll(_replicas.Select(replica => replica.AdvanceAsync(next, ct)));
             var ahead = _replicas.Select(replica => replica.Block).OfType<BlockInspection>().MinBy(block => block.First);
@@ -38,8 +39,9 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
                         $"log segment {id}: entry {next.Entry} may be on log store {silent.Store}, which cannot be read: {silent.Outage}");
                 }
 
-                var problem = string.Join("; ", ["no log store has it intact", .. _replicas.Select(r => r.Damage).OfType<string>()]);
-                yield return BlockInspection.Missing(id.Log, next, $"expected entry {next.Entry}, but {problem}");
+                var reasons = problems.Union(_replicas.Select(replica => replica.Damage).OfType<string>());
+                var problem = string.Join("; ", [$"expected entry {next.Entry}, but no log store has it intact", .. reasons]);
+                yield return BlockInspection.Missing(id.Log, next, problem) with { Number = number, Offset = offset };
                 problems = [];
             }
 
@@ -54,7 +56,7 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
                 yield break;
             }
 
-            next = ahead.End;
+            (next, number, offset) = (ahead.End, ahead.Number + 1, ahead.Offset + BlockHeader.Bytes + ahead.PayloadBytes);
         }
     }
 
