@@ -17,7 +17,7 @@ namespace MiniMilvus.Simulation.Rot;
 /// <param name="Files">The new contents. Null means that the file is lost.</param>
 internal sealed record Damage(string Kind, string Place, List<(string Path, byte[]? Bytes)> Files)
 {
-    public const string BeyondEnd = "a block beyond a recorded end", OldMetadata = "old metadata";
+    public const string LostStore = "a lost log store", OldMetadata = "old metadata";
 
     public string? Log { get; init; }
 
@@ -70,7 +70,7 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
 
             foreach (var store in image.Files.Keys.GroupBy(path => path.Split('/')[0]).Where(files => files.Key.StartsWith("logstore")))
             {
-                Add(new("a lost log store", store.Key, [.. store.Select(path => (path, (byte[]?)null))]));
+                Add(new(LostStore, store.Key, [.. store.Select(path => (path, (byte[]?)null))]));
             }
 
             if (earlier is not null)
@@ -128,8 +128,8 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
                     var isLast = isOpen && !block.IsFooter && block.First >= confirmed;
                     var (kind, skipsHeader) = block switch
                     {
-                        _ when !isOpen && block.First >= record?.End && (block.First > record.End || !block.IsFooter) => (BeyondEnd, false),
                         { IsFooter: true } => ("a footer", false),
+                        _ when !isOpen && block.First >= record?.End => ("a block beyond a recorded end", false),
                         _ when isLast => ("a last block", false),
                         _ when block.First.Segment < truncated.Segment => ("a block of a truncated segment", false),
                         _ when block.First < truncated => ($"a truncated block of {where}", true),

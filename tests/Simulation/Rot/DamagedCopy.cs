@@ -5,7 +5,7 @@ using Rows = System.Collections.Generic.Dictionary<string, System.Collections.Ge
 namespace MiniMilvus.Simulation.Rot;
 
 /// <summary>A stopped deployment, and the rows that it holds.</summary>
-/// <param name="Repaired">The damage of an earlier round. Its bytes can still be there, beyond a cut.</param>
+/// <param name="Repaired">The damage of an earlier round. Its bytes stay until a server deletes the replaced blocks.</param>
 internal sealed record Original(StorageImage Image, RowHistory History, SimOptions Options, Damage? Repaired = null);
 
 /// <summary>

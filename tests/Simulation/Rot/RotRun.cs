@@ -12,16 +12,40 @@ internal sealed class RotRun(int seed)
 
     private const int Victims = 8;
 
+    private static readonly string[] s_commonKinds =
+    [
+        "a block of a log", "the header of a block of a log", "a truncated block of a log", "the header of a truncated block of a log",
+        "a last block", "a footer", "a lost file of a log", "a segment file", "a delete file", "an index file", "a mark of the metadata",
+    ];
+
+    private static readonly string[] s_rareKinds =
+    [
+        "a block of a log, on one replica", "a block of a log, on all replicas", "a last block, on one replica", Damage.LostStore,
+        "a block of a sealed copy", "the header or index of a sealed copy", "a metadata file", Damage.OldMetadata,
+    ];
+
     private readonly Random _random = new(seed);
     private readonly List<SeedReport> _reports = [];
     private StorageImage? _earlier, _final;
 
     public static IReadOnlyList<string> Required(int seeds) =>
     [
-        .. seeds < 4 ? [] : (string[])[DamagedCopy.Tolerated, DamagedCopy.Rejected, DamagedCopy.RowsLost, SecondRound],
+        .. seeds < 4 ? [] : (string[])
+        [
+            DamagedCopy.Tolerated, DamagedCopy.Rejected, DamagedCopy.RowsLost, DamagedCopy.PartialBackup, SecondRound,
+            DamagedCopy.RepairedBy(RotOperator.Log),
+        ],
+        .. seeds < 12 ? [] : (string[])
+        [
+            DamagedCopy.TornTail, DamagedCopy.RepairedBy(RotOperator.Cut), DamagedCopy.RepairedBy(RotOperator.Segments),
+            .. s_commonKinds.Select(NameOf),
+        ],
+        .. seeds < 48 ? [] : (string[])[DamagedCopy.RepairedBy(RotOperator.Metadata), .. s_rareKinds.Select(NameOf)],
     ];
 
     public static SeedReport Run(int seed) => new RotRun(seed).Run();
+
+    private static string NameOf(string kind) => $"damaged: {kind}";
 
     private SeedReport Run()
     {
@@ -47,8 +71,8 @@ internal sealed class RotRun(int seed)
 
     private void Try(Original original, Damage damage)
     {
-        Happened.Shared.Add($"damaged: {damage.Kind}");
-        var (restartsStores, serverFirst) = (_random.Next(2) == 0 || damage.Kind == "a lost log store", _random.Next(2) == 0);
+        Happened.Shared.Add(NameOf(damage.Kind));
+        var (restartsStores, serverFirst) = (_random.Next(2) == 0 || damage.Kind == Damage.LostStore, _random.Next(2) == 0);
         var copy = new DamagedCopy(_random.Next(), original, damage, restartsStores);
         _reports.Add(copy.Examine(repairs: serverFirst));
         if (copy is { NeedsRepair: true, Served: var served } && !serverFirst)
@@ -62,8 +86,7 @@ internal sealed class RotRun(int seed)
             Happened.Shared.Add(SecondRound);
             var repaired = Pick(copy.Repaired);
             var kinds = Damage.FindAll(repaired.Image, earlier: null, _random).Where(kind => kind.Key.Contains("block")).ToList();
-            var beyond = kinds.FindAll(kind => kind.Key.StartsWith(Damage.BeyondEnd, StringComparison.Ordinal));
-            Try(repaired, Pick([.. Pick(beyond.Count > 0 && _random.Next(2) == 0 ? beyond : kinds)])());
+            Try(repaired, Pick([.. Pick(kinds)])());
         }
     }
 

@@ -99,7 +99,7 @@ internal sealed class RowHistory : SimSeams
         {
             var (was, now) = (expected.GetValueOrDefault(key), found.GetValueOrDefault(key));
 
-            // A delete beyond a cut may be in a delete file, which takes effect once the revived row is flushed.
+            // A lost delete may also be in a delete file, which takes effect once the revived row is flushed.
             var wasRevived = byKey[key].FirstOrDefault(c => c.Value == was) is { } row
                 && byKey[key].Any(c => c.Tick > row.Tick && _lostEarlier.Contains(c));
             if (was == now || (now == 0 && wasRevived))
