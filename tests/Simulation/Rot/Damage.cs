@@ -13,7 +13,7 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Simulation.Rot;
 
 /// <summary>One injury to a <see cref="StorageImage"/>.</summary>
-/// <param name="Kind">Kinds are drawn with equal chances, however few places a kind has.</param>
+/// <param name="Kind">The kind is drawn before the place, so that rare places are hit often.</param>
 /// <param name="Files">The new contents. Null means that the file is lost.</param>
 internal sealed record Damage(string Kind, string Place, List<(string Path, byte[]? Bytes)> Files)
 {

@@ -47,6 +47,10 @@ internal sealed class RotRun(int seed)
 
     private static string NameOf(string kind) => $"damaged: {kind}";
 
+    /// <summary>Favors the kinds that each stand for one rule of the commands, so that few seeds cover them.</summary>
+    private static int WeightOf(string kind) => kind is "a block of a log" or "a truncated block of a log" or "a segment file"
+        or "a block of a log, on one replica" or Damage.OldMetadata ? 5 : 1;
+
     private SeedReport Run()
     {
         var (history, options) = (new RowHistory(), ChooseOptions());
@@ -55,7 +59,7 @@ internal sealed class RotRun(int seed)
         if (!world.Violations.Any)
         {
             var possible = Damage.FindAll(_final!, _earlier, _random);
-            foreach (var kind in possible.OrderBy(_ => _random.Next()).Take(Victims).ToList())
+            foreach (var kind in possible.OrderBy(kind => _random.Next() / WeightOf(kind.Key)).Take(Victims).ToList())
             {
                 Try(new(_final!, history, options), Pick([.. kind])());
             }
