@@ -13,7 +13,8 @@ internal sealed class ProcessConnections(Connections connections, TimeProvider t
 
     public IClusterPeers Peers => field ??= new ClusterClient(connections, time)
     {
-        ReportTimeout = TimeSpan.FromSeconds(5), DescribeTimeout = TimeSpan.FromSeconds(10),
+        ReportTimeout = TimeSpan.FromSeconds(5),
+        DescribeTimeout = TimeSpan.FromSeconds(10),
     };
 
     public IMetaStore ConnectMetadata(string address) => new RemoteMetaStore(connections.Connect(address));
