@@ -90,6 +90,7 @@ internal sealed class DamagedCopy
         await StorageImage.WriteAsync(_world, _damage.Files.Where(file => isEarly && file.Bytes is not null));
         await _server.StartLogStoresAsync();
         await (_damage.IsOnLogStores && !isEarly ? _operator.VerifyAsync() : Task.CompletedTask); // The stores open their replicas.
+        await (_damage.Kind == Damage.OldMetadata ? StorageImage.ClearEtcdAsync(_world) : Task.CompletedTask);
         await StorageImage.WriteAsync(_world, isEarly ? [] : _damage.Files);
         var verified = await _operator.VerifyAsync();
 

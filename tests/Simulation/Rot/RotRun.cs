@@ -76,7 +76,9 @@ internal sealed class RotRun(int seed)
     private void Try(Original original, Damage damage)
     {
         Happened.Shared.Add(NameOf(damage.Kind));
-        var (restartsStores, serverFirst) = (_random.Next(2) == 0 || damage.Kind == Damage.LostStore, _random.Next(2) == 0);
+
+        // A running log store would still read a lost file that it has open.
+        var (restartsStores, serverFirst) = (_random.Next(2) == 0 || damage.IsLoss, _random.Next(2) == 0);
         var copy = new DamagedCopy(_random.Next(), original, damage, restartsStores);
         _reports.Add(copy.Examine(repairs: serverFirst));
         if (copy is { NeedsRepair: true, Served: var served } && !serverFirst)

@@ -59,6 +59,9 @@ internal sealed record StorageImage(StoreCopy Files, MetaRange Metadata, TimeSpa
         }
     }
 
+    public static async Task ClearEtcdAsync(SimWorld world) =>
+        await WriteAsync(world, (await world.Meta.RangeAsync("", default)).Entries.Select(entry => (Etcd + entry.Key, (byte[]?)null)));
+
     /// <summary>Fills an empty world, whose clocks and revisions of etcd then continue after those of the image.</summary>
     public async Task RestoreAsync(SimWorld world, StoreCopy files)
     {
