@@ -64,6 +64,12 @@ internal sealed class DamagedCopy
         Served.ToList().ForEach(rows => Require(Silent, _history.FindUnannounced(rows.Key, rows.Value)));
         var isWhole = Served.Count == expected.Rows.Count && Served.All(c => c.Value.ToHashSet().SetEquals(expected.Rows[c.Key]));
         var works = await UseAsync(Served);
+        if (!works && _damage.Collection is not null && Served.Count == expected.Rows.Count)
+        {
+            // A cold index holds the vectors too, so reads can succeed until the damaged column is loaded.
+            Served = Served.IntersectBy((await _server.ReadAsync()).Keys, rows => rows.Key).ToDictionary();
+        }
+
         Happened.Shared.Add(!works ? Rejected : isWhole ? Tolerated : TornTail);
         Require(Verifies, verified.Code == 0 && !works ? $"{_server.Failure}; verify: {verified}" : null);
         Require(Advises, works && isWhole ? plans.Find(RowHistory.IsDestructive) : null);

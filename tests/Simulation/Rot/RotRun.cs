@@ -113,8 +113,11 @@ internal sealed class RotRun(int seed)
             QueryNode = options.QueryNode with { GrowingBytesMax = 1 << 18 },
             DataNode = options.DataNode with
             {
-                SealAgeMax = TimeSpan.FromMinutes(5), DeleteAgeMax = TimeSpan.FromMinutes(5), SealBacklogBytes = 1 << 19,
-                BufferBytesMax = 1 << 16, SealPressureBytes = 1 << 16,
+                SealAgeMax = TimeSpan.FromMinutes(5),
+                DeleteAgeMax = TimeSpan.FromMinutes(5),
+                SealBacklogBytes = 1 << 19,
+                BufferBytesMax = 1 << 16,
+                SealPressureBytes = 1 << 16,
             },
         };
     }

@@ -51,8 +51,10 @@ internal sealed class RowHistory : SimSeams
     {
         var copy = new RowHistory
         {
-            Ids = new(Ids, StringComparer.Ordinal), Rows = Rows.ToDictionary(c => c.Key, c => c.Value.ToDictionary()),
-            Uncertain = [.. Uncertain], Next = Next,
+            Ids = new(Ids, StringComparer.Ordinal),
+            Rows = Rows.ToDictionary(c => c.Key, c => c.Value.ToDictionary()),
+            Uncertain = [.. Uncertain],
+            Next = Next,
         };
         copy._changes.UnionWith(_changes);
         copy._lostEarlier.UnionWith(_lostEarlier);

@@ -386,7 +386,7 @@ internal sealed class SimWorld
 
     private LogPosition? LowestCheckpoint(string channel)
     {
-        if (Nodes.Find(n => n.Process == SimProcess.Running)?.Host?.Node is not { } owner)
+        if (Running?.Host?.Node is not { } owner)
         {
             return null;
         }
