@@ -144,7 +144,7 @@ internal sealed class BackupClient
     private async Task<bool> BackUpAsync(SimOperator backups)
     {
         var (number, expected) = (++_number, new BackupExpectation(_models, _editors));
-        var (folder, usesCoordinator) = ($"/backups/{number}", _world.Options.IsCluster && _random.Next(3) > 0);
+        var (folder, usesCoordinator) = ($"/backups/{number}", _world.Options.IsCluster && _random.Next(2) > 0);
         var disk = backups.Machine.DiskAt(folder);
         var coordinators = string.Join(',', _world.NodesOf(Roles.Coordinator).Select(node => node.Address));
         var options = _world.Options.For(Roles.All, _world.Seed, "");

@@ -11,13 +11,16 @@ internal enum BackupFault
     /// <summary>A call to a disk, the bucket or etcd fails or is slow.</summary>
     Call,
 
+    /// <summary>One read of the metadata fails, so the command could go on without it.</summary>
+    MetadataRead,
+
     /// <summary>The command pauses, while the servers write, compact and truncate.</summary>
     Freeze,
 
     /// <summary>The command loses the bucket, etcd, a coordinator or a log store.</summary>
     CutLink,
 
-    /// <summary>The command loses every process that it could ask for the metadata, and keeps the data.</summary>
+    /// <summary>The command loses the metadata and keeps the data. Only the metadata names the segments on log stores.</summary>
     CutMetadata,
 
     FreezeCoordinator,
@@ -31,20 +34,27 @@ internal sealed class BackupFaults(SimWorld world, SimOperator backups, Random r
     private Task _injected = Task.CompletedTask;
     private (int All, int BeforeWrite) _calls, _usualCalls = (100, 30);
     private int _strikesAt;
+    private int _reads, _strikesRead;
+    private int _usualReads = int.MaxValue;
+    private bool _wasMetadata;
 
     public static string NameOf(BackupFault fault) => $"backup fault: {fault}";
 
     /// <summary>Returns when the backup has ended and the fault is repaired.</summary>
     public async Task<bool> DisturbAsync(Func<Task<bool>> backUp)
     {
-        BackupFault[] local = [BackupFault.Call, BackupFault.Freeze, BackupFault.Freeze];
-        BackupFault[] faults = world.Options.IsCluster ? [.. Enum.GetValues<BackupFault>(), BackupFault.CutMetadata, BackupFault.Freeze]
+        BackupFault[] local = [BackupFault.Call, BackupFault.MetadataRead, BackupFault.Freeze, BackupFault.Freeze];
+        var outages = Enumerable.Repeat(BackupFault.MetadataRead, world.Options.Deployment == Deployment.Quorum ? 8 : 0)
+            .Append(BackupFault.CutMetadata);
+        BackupFault[] faults = world.Options.IsCluster ? [.. Enum.GetValues<BackupFault>(), BackupFault.Freeze, .. outages]
             : world.Options.Deployment == Deployment.Bucket ? [.. local, BackupFault.CutLink]
             : local;
 
         // A backup chooses its tick and its catalog before it writes a segment, so most faults strike then.
         _strikesAt = random.Next(random.Next(4) == 0 ? _usualCalls.All : _usualCalls.BeforeWrite);
         (_fault, _calls, backups.Faults) = (random.Next(8) == 0 ? null : Pick(faults), default, this);
+        var skipped = random.Next(2) * random.Next(_usualReads); // Only the last read of the metadata follows the catalog.
+        (_strikesRead, _reads, _wasMetadata) = (_usualReads - skipped, 0, false);
         var hasSucceeded = await backUp();
         backups.Faults = NoFaults.Instance;
         _usualCalls = hasSucceeded ? _calls : _usualCalls;
@@ -54,16 +64,24 @@ internal sealed class BackupFaults(SimWorld world, SimOperator backups, Random r
 
     public string? At(DiskStep step, string station)
     {
-        _calls.BeforeWrite = _calls.BeforeWrite == 0 && step.Kind == DiskStepKind.Write ? _calls.All : _calls.BeforeWrite;
-        if (_calls.All++ != _strikesAt || _fault is not { } fault)
+        if (_calls.BeforeWrite == 0 && step.Kind == DiskStepKind.Write)
+        {
+            (_calls.BeforeWrite, _usualReads) = (_calls.All, _reads > 0 ? Math.Min(_usualReads, _reads) : _usualReads);
+        }
+
+        var isMetadata = station.Contains("meta", StringComparison.Ordinal) || station == "etcd read";
+        _reads += isMetadata && !_wasMetadata ? 1 : 0; // One read of the metadata can take several calls.
+        (_wasMetadata, _calls.All) = (isMetadata, _calls.All + 1);
+        if (_fault is not { } fault || (fault == BackupFault.MetadataRead ? _reads < _strikesRead : _calls.All <= _strikesAt))
         {
             return null;
         }
 
+        _fault = null;
         Happened.Shared.Add(NameOf(fault));
-        if (fault == BackupFault.Call)
+        if (fault is BackupFault.Call or BackupFault.MetadataRead)
         {
-            return Pick(FaultKinds.Applicable(station));
+            return fault == BackupFault.MetadataRead ? FaultKinds.FailBefore : Pick(FaultKinds.Applicable(station));
         }
 
         _injected = world.Director.CallAsync(() => InjectAsync(fault));
@@ -73,7 +91,8 @@ internal sealed class BackupFaults(SimWorld world, SimOperator backups, Random r
     private async Task<bool> InjectAsync(BackupFault fault)
     {
         var command = backups.Process!;
-        var duration = TimeSpan.FromMilliseconds(fault == BackupFault.Freeze ? random.Next(100, 3000) : random.Next(1000, 9000));
+        var isShort = fault is BackupFault.Freeze or BackupFault.CutMetadata;
+        var duration = TimeSpan.FromMilliseconds(isShort ? random.Next(100, 3000) : random.Next(1000, 9000));
         var coordinators = world.NodesOf(Roles.Coordinator);
         var leaders = coordinators.FindAll(node => node.Host is not null);
         var used = world.Network.Used.Where(link => link.Caller == command.Name).ToList();
@@ -87,7 +106,7 @@ internal sealed class BackupFaults(SimWorld world, SimOperator backups, Random r
             : fault == BackupFault.Freeze ? [command] : [];
         world.Log.Add($"FAULT {fault} for {command.Name} {string.Join(' ', links)} for {duration.TotalMilliseconds:0} ms");
         world.FaultCount++;
-        links.ForEach(link => world.Network.Set(link, Pick(Enum.GetValues<Cut>())));
+        links.ForEach(link => world.Network.Set(link, isShort ? Cut.Refused : Pick(Enum.GetValues<Cut>())));
         frozen.ForEach(process => process.Pause());
         (fault == BackupFault.KillCoordinator ? leaders : []).ForEach(node => node.Kill());
         world.Network.Update();
