@@ -63,6 +63,11 @@ internal sealed class MetadataRepair(RepairSource source)
         var hidden = new HiddenData(_catalog);
         await foreach (var log in adopted.Logs.InspectAllAsync(ct))
         {
+            if (await adopted.Logs.ContinuesOnLogStoresAsync(log, ct))
+            {
+                return [new(Consent.Impossible, $"UNSOUND log '{log.Name}' has later segments on the log stores; {UseBackup}")];
+            }
+
             await ReplayAsync(adopted.Logs, log, hidden, ct);
         }
 

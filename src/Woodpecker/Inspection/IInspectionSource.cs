@@ -19,6 +19,9 @@ internal interface IInspectionSource
     /// <summary>Returns the size of a replicated segment, or null if no log store responds.</summary>
     ValueTask<long?> GetReplicaSizeAsync(string log, long segment, string replicas, CancellationToken ct) => default;
 
+    /// <summary>Whether a log store has, or has had, a replica of the segment.</summary>
+    ValueTask<bool> IsOnLogStoresAsync(string log, long segment, CancellationToken ct) => default;
+
     /// <summary>Opens a scan of the segment's blocks. Returns null if the segment has no stored data.</summary>
     ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct);
 

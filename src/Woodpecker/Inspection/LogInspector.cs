@@ -123,6 +123,11 @@ public sealed class LogInspector
                 : segment.Number > records.Log.TruncatedUntil.Segment ? segment : null);
     }
 
+    /// <summary>Whether the log stores know the segment after the last recorded one, so that a writer would reject the log (D2).</summary>
+    internal async ValueTask<bool> ContinuesOnLogStoresAsync(LogInspection log, CancellationToken ct) =>
+        log.Segments.LastOrDefault(s => s.State is not null) is { } last
+        && await _storage.IsOnLogStoresAsync(log.Name, last.Number + 1, ct);
+
     private static ReplicatedInspectionSource CreateReplicatedSource(
         IDisk? disk, ObjectInspectionSource objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) =>
         new(disk is null ? objects : new LocalInspectionSource(disk), objects, stores, options, time);

@@ -54,6 +54,9 @@ internal sealed class ReplicatedInspectionSource(
         return size;
     }
 
+    public async ValueTask<bool> IsOnLogStoresAsync(string log, long segment, CancellationToken ct) =>
+        options.IsReplicated && await ReplicaProbe.IsUsedAsync(_health, new(log, segment), (options.Replicas / 2) + 1, ct);
+
     public ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct) =>
         request.SealedAs is not null ? objects.OpenAsync(log, segment, request, ct)
         : request.Replicas is null ? unreplicated.OpenAsync(log, segment, request, ct)
