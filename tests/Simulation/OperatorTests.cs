@@ -13,13 +13,7 @@ public sealed class OperatorTests(ITestOutputHelper output)
     [ConditionalFact<KnownThreadPool>]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Backup_that_succeeds_is_complete_in_every_deployment() =>
-        WorldProcess.Run(output, ["backups", .. WorldProcess.Seeds(7, whenLong: 400)]);
-
-    /// <summary>The first seeds that have both log stores and faults.</summary>
-    [ConditionalFact<KnownThreadPool>]
-    [Trait("Speed", "Slow")]
-    public void Backup_from_log_stores_fails_or_is_complete_when_it_loses_the_metadata() =>
-        Array.ForEach(["4", "8", "16", "20"], seed => WorldProcess.Run(output, "backups", seed, "1"));
+        WorldProcess.Run(output, ["backups", .. WorldProcess.Seeds(8, whenLong: 400)]);
 
     [ConditionalFact<KnownThreadPool>]
     [Trait("Slices", "All")]

@@ -2,6 +2,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.Scheduling;
 using MiniMilvus.Simulation.Workload;
@@ -91,6 +92,11 @@ internal sealed class BackupClient
     {
         var (client, restorer) = (Client("restorer"), new SimOperator(_world, "restore"));
         await (_plan.IsThorough ? client.UntilTrueAsync("a backup after the faults", () => BackUpAsync(restorer)) : Task.CompletedTask);
+        if (_plan.IsThorough && _hasFaults && _world.Options.Deployment == Deployment.Quorum)
+        {
+            await FailEachMetadataReadAsync();
+        }
+
         foreach (var (number, expected, found) in _backups)
         {
             expected.Differences(found).ToList().ForEach(difference => _world.Violations.Add(Rule, $"backup {number}: {difference}"));
@@ -141,10 +147,22 @@ internal sealed class BackupClient
         }
     }
 
-    private async Task<bool> BackUpAsync(SimOperator backups)
+    /// <summary>Only the metadata names the segments on log stores, and random faults seldom hit the reads that find them.</summary>
+    private async Task FailEachMetadataReadAsync()
+    {
+        for (var (skip, hasStruck) = (0, true); hasStruck && !_world.Violations.Any; skip++)
+        {
+            await _editors[0].ApplyAsync(Edit.Upsert); // These rows are only in the log.
+            var fault = new FaultAtStation("etcd read", FaultKinds.FailBefore, skip);
+            await BackUpAsync(new(_world, "backup") { Faults = fault }, mayUseCoordinator: false);
+            hasStruck = fault.HasStruck;
+        }
+    }
+
+    private async Task<bool> BackUpAsync(SimOperator backups, bool mayUseCoordinator = true)
     {
         var (number, expected) = (++_number, new BackupExpectation(_models, _editors));
-        var (folder, usesCoordinator) = ($"/backups/{number}", _world.Options.IsCluster && _random.Next(2) > 0);
+        var (folder, usesCoordinator) = ($"/backups/{number}", mayUseCoordinator && _world.Options.IsCluster && _random.Next(2) > 0);
         var disk = backups.Machine.DiskAt(folder);
         var coordinators = string.Join(',', _world.NodesOf(Roles.Coordinator).Select(node => node.Address));
         var options = _world.Options.For(Roles.All, _world.Seed, "");

@@ -34,9 +34,6 @@ internal sealed class BackupFaults(SimWorld world, SimOperator backups, Random r
     private Task _injected = Task.CompletedTask;
     private (int All, int BeforeWrite) _calls, _usualCalls = (100, 30);
     private int _strikesAt;
-    private int _reads, _strikesRead;
-    private int _usualReads = int.MaxValue;
-    private bool _wasMetadata;
 
     public static string NameOf(BackupFault fault) => $"backup fault: {fault}";
 
@@ -44,17 +41,13 @@ internal sealed class BackupFaults(SimWorld world, SimOperator backups, Random r
     public async Task<bool> DisturbAsync(Func<Task<bool>> backUp)
     {
         BackupFault[] local = [BackupFault.Call, BackupFault.MetadataRead, BackupFault.Freeze, BackupFault.Freeze];
-        var outages = Enumerable.Repeat(BackupFault.MetadataRead, world.Options.Deployment == Deployment.Quorum ? 8 : 0)
-            .Append(BackupFault.CutMetadata);
-        BackupFault[] faults = world.Options.IsCluster ? [.. Enum.GetValues<BackupFault>(), BackupFault.Freeze, .. outages]
+        BackupFault[] faults = world.Options.IsCluster ? [.. Enum.GetValues<BackupFault>(), BackupFault.CutMetadata, BackupFault.Freeze]
             : world.Options.Deployment == Deployment.Bucket ? [.. local, BackupFault.CutLink]
             : local;
 
         // A backup chooses its tick and its catalog before it writes a segment, so most faults strike then.
         _strikesAt = random.Next(random.Next(4) == 0 ? _usualCalls.All : _usualCalls.BeforeWrite);
         (_fault, _calls, backups.Faults) = (random.Next(8) == 0 ? null : Pick(faults), default, this);
-        var skipped = random.Next(2) * random.Next(_usualReads); // Only the last read of the metadata follows the catalog.
-        (_strikesRead, _reads, _wasMetadata) = (_usualReads - skipped, 0, false);
         var hasSucceeded = await backUp();
         backups.Faults = NoFaults.Instance;
         _usualCalls = hasSucceeded ? _calls : _usualCalls;
@@ -64,15 +57,9 @@ internal sealed class BackupFaults(SimWorld world, SimOperator backups, Random r
 
     public string? At(DiskStep step, string station)
     {
-        if (_calls.BeforeWrite == 0 && step.Kind == DiskStepKind.Write)
-        {
-            (_calls.BeforeWrite, _usualReads) = (_calls.All, _reads > 0 ? Math.Min(_usualReads, _reads) : _usualReads);
-        }
-
+        _calls.BeforeWrite = _calls.BeforeWrite == 0 && step.Kind == DiskStepKind.Write ? _calls.All : _calls.BeforeWrite;
         var isMetadata = station.Contains("meta", StringComparison.Ordinal) || station == "etcd read";
-        _reads += isMetadata && !_wasMetadata ? 1 : 0; // One read of the metadata can take several calls.
-        (_wasMetadata, _calls.All) = (isMetadata, _calls.All + 1);
-        if (_fault is not { } fault || (fault == BackupFault.MetadataRead ? _reads < _strikesRead : _calls.All <= _strikesAt))
+        if (_calls.All++ < _strikesAt || _fault is not { } fault || (fault == BackupFault.MetadataRead && !isMetadata))
         {
             return null;
         }
