@@ -311,16 +311,19 @@ public sealed class BackupTests
         Assert.Equal(1 + (2 * 6), await store.ListAsync("", default).CountAsync());
     }
 
-    [Fact]
-    public async Task Rows_are_backed_up_with_the_schema_that_has_all_their_fields()
+    /// <summary>The second look reads the backup's catalog, so a row with a later field is after its tick.</summary>
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public async Task Rows_are_backed_up_with_the_schema_that_has_all_their_fields(int addedAfterLook, bool hasField)
     {
         await using var world = await LoggedWorld.StartAsync();
         await world.InsertAsync(await world.BeginSegmentAsync(), 1);
-        world.AfterLook = look => look == 2 ? world.AddFieldAsync(2) : Task.CompletedTask; // The second look is the one that counts.
+        world.AfterLook = look => look == addedAfterLook ? world.AddFieldAsync(2) : Task.CompletedTask;
         var store = new MemoryObjectStore();
         var manifest = await world.BackUpAsync(store, new BackupPoint.Latest());
-        Assert.Equal([1, 2], (await LoggedWorld.RestoredAsync(store)).Select(r => r.Key).Order());
-        Assert.NotNull(manifest.Collection.Schema.Find("note"));
+        Assert.Equal(hasField ? [1, 2] : [1], (await LoggedWorld.RestoredAsync(store)).Select(r => r.Key).Order());
+        Assert.Equal(hasField, manifest.Collection.Schema.Find("note") is not null);
     }
 
     [Fact]
