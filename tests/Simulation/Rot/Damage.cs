@@ -18,6 +18,7 @@ namespace MiniMilvus.Simulation.Rot;
 internal sealed record Damage(string Kind, string Place, List<(string Path, byte[]? Bytes)> Files)
 {
     public const string LostStore = "a lost log store", OldMetadata = "old metadata";
+    public const string SegmentFile = "a segment file", DeleteFile = "a delete file";
 
     public string? Log { get; init; }
 
@@ -94,8 +95,8 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
                 "meta" => "a metadata file",
                 "deployment.json" or "progress" => "a mark of the metadata",
                 _ when owner is null || !named.Contains(ObjectPaths.ManifestOf(key)) => "an auxiliary file",
-                "deletes" => "a delete file",
-                _ => key.Contains("/index/") ? "an index file" : "a segment file",
+                "deletes" => DeleteFile,
+                _ => key.Contains("/index/") ? "an index file" : SegmentFile,
             };
             var damage = new Damage(kind, "", []) { Collection = owner, IsOfMetadata = kind.Contains("metadata") };
             var used = image.Files[path].AsSpan().LastIndexOfAnyExcept((byte)0) + 1; // Journals are preallocated.

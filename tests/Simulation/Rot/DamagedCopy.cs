@@ -70,6 +70,12 @@ internal sealed class DamagedCopy
             Served = Served.IntersectBy((await _server.ReadAsync()).Keys, rows => rows.Key).ToDictionary();
         }
 
+        if (works && _damage.Kind == Damage.SegmentFile && (await _operator.VerifyAsync()).Says("DAMAGED"))
+        {
+            // These reads did not need the damaged column. A load or a compaction would, and a repair discards segments whole.
+            (works, Served) = (false, Served.Where(rows => _history.Ids[rows.Key] != _damage.Collection).ToDictionary());
+        }
+
         Happened.Shared.Add(!works ? Rejected : isWhole ? Tolerated : TornTail);
         Require(Verifies, verified.Code == 0 && !works ? $"{_server.Failure}; verify: {verified}" : null);
         Require(Advises, works && isWhole ? plans.Find(RowHistory.IsDestructive) : null);
@@ -117,7 +123,10 @@ internal sealed class DamagedCopy
         var missing = CatalogSnapshot.Of(_original.Image.Metadata).Collections.Values
             .Where(c => !saved.ContainsKey(c.Name) && (isComplete || !(_damage.Touches(c) || _original.Repaired?.Touches(c) == true)));
         Require(Saves, missing.Any() ? $"the backup lacks {string.Join(", ", missing.Select(c => c.Name))}; {backup}" : null);
-        Require(Saves, serverWorks && !isComplete ? $"a server works, but the backup is incomplete; {backup}" : null);
+
+        // Only a server rebuilds a file from the log.
+        var mustBeComplete = serverWorks && _damage.Kind is not (Damage.SegmentFile or Damage.DeleteFile);
+        Require(Saves, mustBeComplete && !isComplete ? $"a server works, but the backup is incomplete; {backup}" : null);
         Require(Saves, isComplete && _damage.IsOfMetadata && Served.Count == 0 ? "the backup of rejected metadata is complete" : null);
         saved.ToList().ForEach(rows => Require(Saves, expected.FindUnannounced(rows.Key, rows.Value)));
         Count(PartialBackup, !isComplete && saved.Count > 0);
