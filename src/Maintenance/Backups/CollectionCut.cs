@@ -65,14 +65,15 @@ internal sealed class CollectionCut
         // unless that change has left no timestamp.
         var known = await source.ReadMetadataAsync(ct);
         var earlier = CatalogSnapshot.Of(known);
-        var earlierTick = await source.LastTickAsync(await source.InspectAsync(select(earlier), known, ct), ct);
+        var selected = select(earlier);
+        var earlierTick = await source.LastTickAsync(await source.InspectAsync(selected, known, ct), ct);
         var catalog = CatalogSnapshot.Of(known = await source.ReadMetadataAsync(ct));
         var cut = new CollectionCut(source, catalog, select(catalog));
         var inspected = await source.InspectAsync(cut.Collections, known, ct);
         var laterTick = await source.LastTickAsync(inspected, ct);
         var later = await source.ReadMetadataAsync(ct);
         var logged = DefinitionsIn(later).SequenceEqual(DefinitionsIn(known)) ? Timestamp.Later(earlierTick, laterTick)
-            : HasRemovals(earlier, catalog) ? throw MiniMilvusException.Unavailable("collections or aliases keep being dropped")
+            : HasRemovals(selected, earlier, catalog) ? throw MiniMilvusException.Unavailable("collections or aliases keep being dropped")
             : ChangesIn(catalog).Append(earlierTick).Max();
         foreach (var (log, begin) in (await source.InspectAsync(cut.Collections, later, ct)).Zip(inspected.Select(l => l.TruncatedUntil)))
         {
@@ -204,8 +205,9 @@ internal sealed class CollectionCut
         .Where(entry => CatalogKeys.KindOf(entry.Key) is CatalogKeyKind.Collection or CatalogKeyKind.Alias)
         .Select(entry => (entry.Key, entry.ModRevision));
 
-    private static bool HasRemovals(CatalogSnapshot before, CatalogSnapshot after) => before.Aliases.Keys.Except(after.Aliases.Keys).Any()
-        || before.Collections.Values.Any(c => c.State == DdlState.Created && after.FindCollection(c.Id)?.State != DdlState.Created);
+    private static bool HasRemovals(List<CollectionRecord> selected, CatalogSnapshot before, CatalogSnapshot after) =>
+        selected.Exists(c => after.FindCollection(c.Id)?.State != DdlState.Created)
+        || before.Aliases.Any(alias => !after.Aliases.ContainsKey(alias.Key) && selected.Exists(c => c.Id == alias.Value.Collection));
 
     /// <summary>An unreadable file is damage only if the catalog still references it. Otherwise the backup must restart.</summary>
     private async Task SkipDamageAsync(CollectionId collection, string path, string effect, Func<Task> read, CancellationToken ct)

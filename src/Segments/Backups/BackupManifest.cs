@@ -28,7 +28,7 @@ public sealed record BackupManifest
     /// <summary>As the catalog had it: schema, partitions, indexes, properties.</summary>
     public required CollectionRecord Collection { get; init; }
 
-    /// <summary>Every row committed at or below it is there, unless it was deleted at or below it.</summary>
+    /// <summary>The backup has no later write, and every earlier one that was acknowledged when it was chosen.</summary>
     public required Timestamp Tick { get; init; }
 
     public required DateTimeOffset TakenAt { get; init; }
