@@ -49,7 +49,10 @@ internal static class RetainedLog
         }
     }
 
-    /// <summary>All stretches of one segment, in order and without holes.</summary>
+    /// <summary>
+    /// All stretches of one segment, in order and without holes. A run of damaged blocks is judged when the next valid block, or the end of
+    /// the scan (null), shows how far it reaches. If a sealed copy replaces the segment meanwhile, the scan continues in that copy.
+    /// </summary>
     public static async IAsyncEnumerable<LogStretch> ReadAsync(
         LogInspector logs, LogInspection log, SegmentInspection segment, bool payloads, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -59,7 +62,8 @@ internal static class RetainedLog
         {
             // Recovery discards the blocks that a log's lock does not confirm.
             var end = segment.End ?? (log.LockTerm is not null && segment is { State: not null, Replicas: null } ? confirmed : null);
-            var (delivered, hasFooter) = (next, isReplaced = false);
+            var (delivered, hasFooter) = (next, false);
+            isReplaced = false;
             await foreach (var block in logs.ScanAsync(log, segment, end ?? confirmed, payloads, ct).Append(null))
             {
                 if (block?.Verdict == BlockVerdict.Damaged)
