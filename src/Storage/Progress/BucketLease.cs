@@ -153,9 +153,11 @@ internal sealed class BucketLease(
     {
         if (await ReadClaimAsync(ct) is var claim && claim.Owner != _owner)
         {
-            throw MiniMilvusException.Invalid(
-                $"a server with a copy of this metadata is using the bucket ({ProcessMark.Describe(claim.Process)}). "
-                + "Only one of them can serve: keep that one, or give this one its own copy of the bucket");
+            var holder = ProcessMark.Describe(claim.Process);
+            throw isAlive(claim.Process)
+                ? MiniMilvusException.Invalid($"a server with a copy of this metadata is using the bucket ({holder}). "
+                    + "Only one of them can serve: keep that one, or give this one its own copy of the bucket")
+                : MiniMilvusException.Unavailable($"a late write of {holder}, which has exited, replaced the bucket's lease; try again");
         }
     }
 
