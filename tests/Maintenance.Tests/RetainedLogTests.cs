@@ -124,6 +124,16 @@ public sealed class RetainedLogTests
     }
 
     [Fact]
+    public async Task Backup_applies_a_flushed_delete_that_the_log_has_lost()
+    {
+        await using var world = await LoggedWorld.StartAsync();
+        var (_, checkpoint) = await FlushOneAsync(world);
+        await world.PutDeletesAsync(checkpoint, checkpoint, (1, world.Tick + 100));
+
+        Assert.Empty((await BackUpAsync(world)).Keys);
+    }
+
+    [Fact]
     public async Task Backup_saves_the_other_segments_and_records_a_lost_one_in_version_2()
     {
         await using var world = await LoggedWorld.StartAsync();

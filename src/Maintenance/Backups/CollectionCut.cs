@@ -237,7 +237,9 @@ internal sealed class CollectionCut
             .Concat(segments.Select(s => Timestamp.Later(s.MaxTick, s.PurgedUntil))).Max();
         foreach (var channel in Collections.SelectMany(c => c.Channels))
         {
-            latest = Timestamp.Later(latest, _catalog.CheckpointOf(channel)?.Tick ?? Timestamp.Zero);
+            // After a repair, a delete file can be ahead of the log.
+            latest = _catalog.DeleteFilesOf(channel).Values.Select(file => file.MaxTick).Append(latest)
+                .Append(_catalog.CheckpointOf(channel)?.Tick ?? Timestamp.Zero).Max();
         }
 
         var tick = point switch
