@@ -190,6 +190,20 @@ public sealed class ProgressTests
         Assert.True(b.Lease!.IsHeld);
     }
 
+    [Fact]
+    public async Task Late_claim_of_an_exited_process_is_no_rival()
+    {
+        var b = await (await StartedAsync()).CopyAsync();
+        var late = await _bucket.GetAsync(BucketLease.Key, default);
+        b.Before = request => request.StartsWith("put progress", StringComparison.Ordinal)
+            ? _bucket.PutAsync(BucketLease.Key, new(late), PutCondition.Always, default).AsTask()
+            : Task.CompletedTask;
+
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => b.StartAsync(isHolderAlive: false));
+
+        Assert.Equal(ErrorKind.Unavailable, error.Kind);
+    }
+
     private static Task Outage() => Task.FromException(MiniMilvusException.Unavailable("no reply"));
 
     private static async Task AssertRejectedAsync(Task task, string reason)
