@@ -188,6 +188,7 @@ internal sealed class BackupClient
             return false;
         }
 
+        expected.End();
         disk.OnStep = null;
         disk.PowerCut(cutSeed: 0, survival: 0); // The command has reported success, so the backup must be durable.
         _backups.Add((number, expected, await StoredBackup.ReadAsync(disk.Mount(), _world.Violations)));

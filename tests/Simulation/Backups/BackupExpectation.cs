@@ -13,6 +13,9 @@ internal sealed class BackupExpectation(IReadOnlyList<CollectionModel> models, I
 {
     private readonly List<(CollectionModel Model, long Began)> _models = [.. models.Select(model => (model, model.Now()))];
     private readonly List<(CollectionEditor Editor, int First)> _editors = [.. editors.Select(e => (e, e.History.Count - 1))];
+    private Dictionary<CollectionModel, long> _ended = [];
+
+    public void End() => _ended = _models.ToDictionary(m => m.Model, m => m.Model.Now());
 
     public IEnumerable<string> Differences(StoredBackup backup)
     {
@@ -26,18 +29,24 @@ internal sealed class BackupExpectation(IReadOnlyList<CollectionModel> models, I
             : null;
     }
 
-    private static string? Compare(CollectionModel model, long began, ulong tick, CollectionContent content)
+    private string? Compare(CollectionModel model, long began, ulong tick, CollectionContent content)
     {
         var found = content.Rows.ToLookup(row => row.Key, row => (long?)row.Value);
         var read = new ModelRead(tick, MustHave(model, began, tick, found));
         var wrong = (from key in model.Keys.Keys.Union(found.Select(values => values.Key))
                      let allowed = model.Keys.GetValueOrDefault(key)?.At(read) ?? [null]
-                     where found[key].Count() > 1 || !allowed.Contains(found[key].FirstOrDefault())
+                     where found[key].Count() > 1 || !allowed.Union(InFlight(model, key)).Contains(found[key].FirstOrDefault())
                      select key).ToList();
         return wrong is not [var first, ..] ? null
             : $"{wrong.Count} keys are wrong; key {first} has [{string.Join(' ', found[first])}], "
                 + $"its writes: {CollectionModel.Story(model.Of(first))}";
     }
+
+    /// <summary>A backup may read an entry that a takeover then discards. The write is resent, and gets a later tick (W14).</summary>
+    private IEnumerable<long?> InFlight(CollectionModel model, long key) =>
+        from write in model.Keys.GetValueOrDefault(key)?.Writes ?? []
+        where write.Op.BeganAt < _ended[model] && write.Op.AckedAt > _ended[model]
+        select write.Value;
 
     /// <summary>
     /// A write gets its tick before it is durable, and a backup cannot wait for it as a query node does. A write up to the tick may
