@@ -33,7 +33,7 @@ internal static class RepairVerb
         }
 
         var source = await deployment.ReadForRepairAsync(ct);
-        var repair = new LogRepair(source.Logs, _ => new(source.Metadata), disk) { Cuts = cuts };
+        var repair = new LogRepair(deployment.Logs, _ => new(source.Metadata), disk) { Cuts = cuts };
         var (logs, entries, steps) = (0, 0L, new List<RepairStep>());
         await foreach (var loss in repair.FindAsync(name, ending.Token))
         {

@@ -104,7 +104,7 @@ internal sealed class DeploymentRestore(
             var granted = shared.Select(g => $"{g.Grantor.Privilege.Name} on {g.DbName}.{g.ObjectName} to {g.Role.Name}");
             await notes.WriteLineAsync($"note: root keeps its password and public its grants, {InUse}; "
                 + $"the backup grants {string.Join(", ", granted.DefaultIfEmpty("public nothing"))}");
-            await notes.WriteLineAsync("note: a grant on * covers both the existing and the restored collections, whoever holds it");
+            await notes.WriteLineAsync("note: every grant on * covers both the existing and the restored collections");
         }
         else
         {

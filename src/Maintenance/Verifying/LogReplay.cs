@@ -11,7 +11,7 @@ namespace MiniMilvus.Maintenance.Verifying;
 /// <summary>What a replay comes to: a message, or a place where it begins anew.</summary>
 /// <param name="Message">With the tick of its commit; null at a beginning.</param>
 /// <param name="From">Of a beginning: what lies between the last message and here is not to be had.</param>
-/// <param name="Problem">Why it is not; null where it was truncated, or given up by a repair.</param>
+/// <param name="Problem">Why entries are missing; null at the start of the replay, and for entries that a repair has discarded.</param>
 internal readonly record struct Replayed(LogMessage? Message, LogPosition From, string? Problem);
 
 /// <summary>

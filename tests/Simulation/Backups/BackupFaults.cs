@@ -11,7 +11,7 @@ internal enum BackupFault
     /// <summary>A call to a disk, the bucket or etcd fails or is slow.</summary>
     Call,
 
-    /// <summary>One read of the metadata fails, so the command could go on without it.</summary>
+    /// <summary>One read of the metadata fails. The command must not continue without it.</summary>
     MetadataRead,
 
     /// <summary>The command pauses, while the servers write, compact and truncate.</summary>
