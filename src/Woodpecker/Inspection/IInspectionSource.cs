@@ -22,8 +22,11 @@ internal interface IInspectionSource
     /// <summary>Whether a log store has, or has had, a replica of the segment.</summary>
     ValueTask<bool> IsOnLogStoresAsync(string log, long segment, CancellationToken ct) => default;
 
-    /// <summary>Opens a scan of the segment's blocks. Returns null if the segment has no stored data.</summary>
-    ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct);
+    /// <summary>
+    /// Scans a segment's blocks, continuing past damage. As in crash recovery, an invalid block counts as damaged if it is known to have
+    /// been confirmed, and may otherwise be a torn write (W16).
+    /// </summary>
+    IAsyncEnumerable<BlockInspection> ScanAsync(string log, long segment, ScanRequest request, CancellationToken ct);
 
     /// <summary>
     /// Returns the highest confirmed position recorded in the segment's blocks, or the beginning of the log if there is none.

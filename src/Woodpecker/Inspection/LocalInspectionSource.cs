@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Local;
@@ -32,28 +33,19 @@ internal sealed class LocalInspectionSource(IDisk disk) : IInspectionSource
         return files.Count > 0 || (await ListAsync(ct)).Contains(log) ? files : null;
     }
 
-    public async ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct) =>
-        await OpenAsync(LocalPaths.Segment(log, segment), ct) is { } file ? new LocalSegmentScan(file, log, segment, request) : null;
-
-    public async ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct)
+    public async IAsyncEnumerable<BlockInspection> ScanAsync(
+        string log, long segment, ScanRequest request, [EnumeratorCancellation] CancellationToken ct)
     {
-        var confirmed = LogPosition.Beginning;
-        if (await OpenAsync(log, segment,
-            new ScanRequest(LogPosition.Beginning, IsFinished: false, ReadPayloads: false, HasMetadata: false, SealedAs: null),
-            ct) is { } scan)
+        var file = await OpenAsync(LocalPaths.Segment(log, segment), ct);
+        await foreach (var block in file is null ? AsyncEnumerable.Empty<BlockInspection>()
+            : new LocalSegmentScan(file, log, segment, request).ReadAsync(ct))
         {
-            await using (scan)
-            {
-                await foreach (var block in scan.ReadAsync(ct))
-                {
-                    var reported = block.IsFooter ? block.First : block.Confirmed;
-                    confirmed = reported > confirmed ? reported : confirmed;
-                }
-            }
+            yield return block;
         }
-
-        return confirmed;
     }
+
+    public ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct) => ScanAsync(log, segment, default, ct)
+        .Select(block => block.IsFooter ? block.First : block.Confirmed).Append(LogPosition.Beginning).MaxAsync(null, ct);
 
     /// <summary>
     /// Reports a missing or damaged epoch file. A writer creates that file before its first segment, so a log that has segments must have

@@ -12,15 +12,17 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// Scans a segment file, continuing past damage. An invalid block is damaged, rather than torn, if the metadata or a later block shows that
 /// it was confirmed (W16). The block is read again after that check, because an active writer may have completed it in the meantime.
 /// </summary>
-internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segment, ScanRequest request) : ISegmentScan
+internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segment, ScanRequest request)
 {
     private const int ReadBytes = 1024 * 1024;
     private const int ReadAheadBytes = 8 * ReadBytes;
     private readonly LocalSegmentReader _reader = new(file, log, segment, ReadBytes, new MemoryQuota(ReadAheadBytes));
     private LogPosition _confirmed = request.Confirmed;
 
+    /// <summary>Closes the file at the end.</summary>
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
+        await using var reader = _reader;
         if (!await _reader.HasHeaderAsync(ct))
         {
             await AdvanceConfirmedAsync(ct);
@@ -57,20 +59,12 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
                 offset, _confirmed > next ? BlockHeader.Bytes + read.Header.PayloadBytes : file.Length - offset);
             var found = badOffset is not null ? $"bytes that the disk cannot read, starting at offset {badOffset}"
                 : read.Kind == BlockReadKind.NotYet ? "zeros or the end of the file" : "corrupt bytes";
-            if (_confirmed > next)
+            var damage = _confirmed > next ? $"expected entry {next.Entry}, found {found}; entries below {_confirmed} had been confirmed"
+                : request.IsFinished ? $"expected a block or the footer, found {found}; the segment was finished"
+                : badOffset is not null ? $"expected entry {next.Entry} or nothing, found {found}" : null;
+            if (damage is not null)
             {
-                yield return Describe(read, BlockVerdict.Damaged,
-                    $"expected entry {next.Entry}, found {found}; entries below {_confirmed} had been confirmed", offset);
-            }
-            else if (request.IsFinished)
-            {
-                yield return Describe(
-                    read, BlockVerdict.Damaged, $"expected a block or the footer, found {found}; the segment was finished", offset);
-            }
-            else if (badOffset is not null)
-            {
-                yield return Describe(
-                    read, BlockVerdict.Damaged, $"expected entry {next.Entry} or nothing, found {found}", offset);
+                yield return Describe(read, BlockVerdict.Damaged, damage, offset);
             }
             else if (read.Kind == BlockReadKind.Bad)
             {
@@ -84,9 +78,6 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
             }
         }
     }
-
-    /// <summary>Closes the file.</summary>
-    public ValueTask DisposeAsync() => _reader.DisposeAsync();
 
     private async ValueTask<(long Number, long Offset, BlockRead Read)> NextAsync(CancellationToken ct)
     {

@@ -88,18 +88,11 @@ public sealed class LogInspector
         await TryInspectAsync(log, snapshot, ct)
             ?? throw MiniMilvusException.NotFound(ErrorReason.ChannelNotFound, $"log '{log}' does not exist");
 
-    internal async IAsyncEnumerable<BlockInspection> ScanAsync(
-        LogInspection log, SegmentInspection segment, LogPosition confirmed, bool payloads, [EnumeratorCancellation] CancellationToken ct)
-    {
-        // Require a footer only if a later segment exists. The metadata may mark a segment completed before its footer is durable.
-        var isFinished = log.Segments.Any(s => s.Number > segment.Number);
-        await using var scan = await _storage.OpenAsync(log.Name, segment.Number,
-            new ScanRequest(confirmed, isFinished, payloads, segment.State is not null, segment.SealedAs, segment.Replicas), ct);
-        await foreach (var block in scan?.ReadAsync(ct) ?? AsyncEnumerable.Empty<BlockInspection>())
-        {
-            yield return block;
-        }
-    }
+    /// <summary>A footer is required only if a later segment exists, because the metadata may record the end before it.</summary>
+    internal IAsyncEnumerable<BlockInspection> ScanAsync(
+        LogInspection log, SegmentInspection segment, LogPosition confirmed, bool payloads, CancellationToken ct) =>
+        _storage.ScanAsync(log.Name, segment.Number, new(confirmed, log.Segments.Any(s => s.Number > segment.Number), payloads, segment),
+            ct);
 
     internal BlockInspection DescribeAbsence(LogInspection log, SegmentInspection segment, LogPosition from, LogPosition until) =>
         BlockInspection.Missing(log.Name, from, $"expected {(from.Entry == 0 ? _storage.SegmentStorageName : $"entry {from.Entry}")}, "

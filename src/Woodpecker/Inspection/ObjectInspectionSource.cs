@@ -1,9 +1,7 @@
-using System.Globalization;
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Blocks;
-using MiniMilvus.Woodpecker.Compaction;
 using BlockObjects = MiniMilvus.Woodpecker.Objects.BlockObjects;
 using LogObjectKeys = MiniMilvus.Woodpecker.Objects.LogObjectKeys;
 
@@ -49,47 +47,45 @@ internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptio
     }
 
     /// <summary>
-    /// Opens the sealed copy that the metadata names, or else the original blocks. If the segment has no metadata, a complete sealed copy
+    /// Scans the sealed copy that the metadata names, or else the original blocks. If the segment has no metadata, a complete sealed copy
     /// is preferred, because compaction may have deleted the original blocks.
     /// </summary>
-    public async ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct)
+    public async IAsyncEnumerable<BlockInspection> ScanAsync(
+        string log, long segment, ScanRequest request, [EnumeratorCancellation] CancellationToken ct)
     {
         var listing = await ListObjectsAsync(log, segment, ct);
-        if (request.SealedAs is { } name)
+        var copy = request.Segment?.State is null ? (await listing.FindCompleteCopyAsync(this, ct))?.Name : request.Segment.SealedAs;
+        var (index, bytes, problem) = copy is null ? default : await listing.ReadIndexAsync(this, copy, ct);
+        if (problem is not null)
         {
-            var key = LogObjectKeys.SealedIndex(log, segment, name);
-            var bytes = await TryGetAsync(key, ct);
-            var problem = "expected an index, found no object";
-            return bytes is not null && TryDecode(bytes.Value, log, segment, key, out problem) is { } index
-                ? new SealedSegmentScan(this, log, index, name, bytes.Value, request, listing.PartsOf(name))
-                : new LostIndex(BlockInspection.Missing(log, new(segment, 0), problem!) with
-                {
-                    Key = key,
-                    IsFooter = true,
-                    Header = bytes is { } found ? found[..Math.Min(found.Length, BlockHeader.Bytes)] : default,
-                });
+            // Without its index, the blocks of a sealed segment cannot be located.
+            var (key, header) = (LogObjectKeys.SealedIndex(log, segment, copy!), bytes[..Math.Min(bytes.Length, BlockHeader.Bytes)]);
+            yield return BlockInspection.Missing(log, new(segment, 0), problem) with { Key = key, IsFooter = true, Header = header };
         }
-
-        if (!request.HasMetadata && await listing.FindCompleteCopyAsync(this, ct) is { } copy)
+        else if (index is not null || listing.Blocks.Numbers.Any())
         {
-            return new SealedSegmentScan(this, log, copy.Index, copy.Name, copy.Bytes, request, listing.PartsOf(copy.Name));
+            await foreach (var block in index is null ? new ObjectSegmentScan(this, log, segment, request, listing.Blocks).ReadAsync(ct)
+                : new SealedSegmentScan(this, log, index, copy!, bytes, request, listing.PartsOf(copy!)).ReadAsync(ct))
+            {
+                yield return block;
+            }
         }
-
-        return listing.Blocks.Count > 0 ? new ObjectSegmentScan(this, log, segment, request, listing.Blocks) : null;
     }
 
     public async ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct)
     {
         var listing = await ListObjectsAsync(log, segment, ct);
-        if (await listing.FindCompleteCopyAsync(this, ct) is { } copy)
-        {
-            return new LogPosition(segment, copy.Index.Entries);
-        }
+        return await listing.FindCompleteCopyAsync(this, ct) is { } copy ? new LogPosition(segment, copy.Index.Entries)
+            : await FindConfirmedAsync(listing.Blocks, listing.Blocks.NumbersNewestFirst, ct);
+    }
 
-        foreach (var number in listing.Blocks.NumbersNewestFirst)
+    /// <summary>The confirmed position in the first valid block. Later blocks record higher positions, so pass those first.</summary>
+    public async ValueTask<LogPosition> FindConfirmedAsync(SegmentObjects blocks, IEnumerable<long> numbers, CancellationToken ct)
+    {
+        foreach (var number in numbers)
         {
-            if (await GetAsync(listing.Blocks.KeyOf(number), payload: false, ct) is { } bytes
-                && BlockHeader.TryRead(bytes.Span, log, number, out var header) && header.Segment == segment)
+            if (await GetAsync(blocks.KeyOf(number), payload: false, ct) is { } bytes
+                && BlockHeader.TryRead(bytes.Span, blocks.Log, number, out var header) && header.Segment == blocks.Segment)
             {
                 return header.Type == BlockType.Footer ? header.First : header.Confirmed;
             }
@@ -102,10 +98,7 @@ internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptio
 
     /// <summary>Gets a block or only its header; null if it is absent. A store failure is never reported as absence (W11).</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetAsync(string key, bool payload, CancellationToken ct) =>
-        payload ? TryGetAsync(key, ct) : GetRangeAsync(key, 0, BlockHeader.Bytes, ct);
-
-    /// <summary>Reads an object; null if it does not exist.</summary>
-    public ValueTask<ReadOnlyMemory<byte>?> TryGetAsync(string key, CancellationToken ct) => _objects.GetAsync(key, ct);
+        payload ? _objects.GetAsync(key, ct) : GetRangeAsync(key, 0, BlockHeader.Bytes, ct);
 
     /// <summary>Reads a byte range of an object; null if the object does not exist.</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetRangeAsync(string key, long offset, int bytes, CancellationToken ct) =>
@@ -120,27 +113,5 @@ internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptio
         }
 
         return listing;
-    }
-
-    private static SealedIndex? TryDecode(ReadOnlyMemory<byte> bytes, string log, long segment, string key, out string? problem)
-    {
-        try
-        {
-            problem = null;
-            return SealedIndex.Decode(bytes.Span, log, segment, key);
-        }
-        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
-        {
-            problem = e.Message;
-            return null;
-        }
-    }
-
-    /// <summary>Without its index, the blocks of a sealed segment cannot be located.</summary>
-    private sealed class LostIndex(BlockInspection index) : ISegmentScan
-    {
-        public IAsyncEnumerable<BlockInspection> ReadAsync(CancellationToken ct) => AsyncEnumerable.Repeat(index, 1);
-
-        public ValueTask DisposeAsync() => default;
     }
 }

@@ -10,13 +10,8 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// counts as damage if its entries are known to be confirmed; otherwise the blocks after it are reported as a torn tail. Blocks after the
 /// footer were written by a fenced writer and were never acknowledged.
 /// </summary>
-internal sealed class ObjectSegmentScan(
-    ObjectInspectionSource storage, string log, long segment, ScanRequest request, SegmentObjects blocks) : ISegmentScan
+internal sealed class ObjectSegmentScan(ObjectInspectionSource source, string log, long segment, ScanRequest request, SegmentObjects blocks)
 {
-    /// <summary>The maximum number of concurrent requests.</summary>
-    private const int PrefetchesMax = 8;
-    private readonly Dictionary<long, Task<ReadOnlyMemory<byte>?>> _prefetches = [];
-    private readonly Queue<long> _numbersToPrefetch = new(blocks.Numbers);
     private LogPosition _confirmed = request.Confirmed;
     private long _nextEntry;
     private bool _hasScannedAhead;
@@ -25,14 +20,16 @@ internal sealed class ObjectSegmentScan(
 
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
+        await using var ahead = new ReadAhead(blocks.Numbers, number => source.GetAsync(blocks.KeyOf(number), request.ReadPayloads, ct));
         for (var number = 0L; ; number++)
         {
-            var bytes = await GetAsync(number, ct);
+            var bytes = await ahead.GetAsync(number);
             if (bytes is null)
             {
                 // Read the block again: it may have been written and confirmed since the first read.
-                await AdvanceConfirmedAsync(number, ct);
-                bytes = IsNextConfirmed ? await storage.GetAsync(blocks.KeyOf(number), request.ReadPayloads, ct) : null;
+                var later = blocks.Numbers.Where(k => k > number && !_hasScannedAhead).Reverse().ToList();
+                (_confirmed, _hasScannedAhead) = (new[] { _confirmed, await source.FindConfirmedAsync(blocks, later, ct) }.Max(), true);
+                bytes = IsNextConfirmed ? await source.GetAsync(blocks.KeyOf(number), request.ReadPayloads, ct) : null;
             }
 
             if (bytes is null)
@@ -69,41 +66,16 @@ internal sealed class ObjectSegmentScan(
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var get in _prefetches.Values)
-        {
-            await get.ContinueWith(
-                static t => _ = t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        }
-    }
-
     private bool IsNextConfirmed => _confirmed > new LogPosition(segment, _nextEntry);
 
+    /// <summary>A lost object, which is already reported, may have been the footer.</summary>
     private IEnumerable<BlockInspection> DescribeGap(long number)
     {
-        if (IsNextConfirmed)
-        {
-            return [
-                Describe(number, BlockVerdict.Damaged,
-                    $"expected entry {_nextEntry}, found no object; entries below {_confirmed} had been confirmed", default, default)];
-        }
-
-        if (!request.IsFinished)
-        {
-            return blocks.Numbers.Where(k => k > number).Select(unacked =>
-                Describe(unacked, BlockVerdict.TornTail,
-                    $"follows the missing block {number}; there is no evidence that either was confirmed", default, default));
-        }
-
-        if (_isPreviousLost)
-        {
-            return []; // The lost object, which is already reported, may have been the footer.
-        }
-
-        return [
-            Describe(number, BlockVerdict.Damaged, "expected a block or the footer, found no object; the segment was finished",
-                default, default)];
+        var damage = IsNextConfirmed ? $"expected entry {_nextEntry}, found no object; entries below {_confirmed} had been confirmed"
+            : request.IsFinished && !_isPreviousLost ? "expected a block or the footer, found no object; the segment was finished" : null;
+        return damage is not null ? [Describe(number, BlockVerdict.Damaged, damage, default, default)]
+            : blocks.Numbers.Where(k => k > number && !request.IsFinished).Select(unacked => Describe(unacked, BlockVerdict.TornTail,
+                $"follows the missing block {number}; there is no evidence that either was confirmed", default, default));
     }
 
     private BlockInspection Classify(long number, ReadOnlyMemory<byte> bytes)
@@ -140,37 +112,6 @@ internal sealed class ObjectSegmentScan(
                 bytes) with { Entries = [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])] }
             : Describe(
                 number, BlockVerdict.Damaged, $"the payload is corrupt (expected checksum {header.PayloadCrc:x8})", header, bytes);
-    }
-
-    /// <summary>
-    /// Advances the confirmed position using the blocks after a gap. Only the last valid block is needed, because it records the highest
-    /// position.
-    /// </summary>
-    private async ValueTask AdvanceConfirmedAsync(long gap, CancellationToken ct)
-    {
-        foreach (var number in blocks.Numbers.Where(k => k > gap && !_hasScannedAhead).Reverse().ToList())
-        {
-            if (await storage.GetAsync(blocks.KeyOf(number), payload: false, ct) is { } bytes
-                && BlockHeader.TryRead(bytes.Span, log, number, out var header) && header.Segment == segment)
-            {
-                var reported = header.Type == BlockType.Footer ? header.First : header.Confirmed;
-                _confirmed = reported > _confirmed ? reported : _confirmed;
-                break;
-            }
-        }
-
-        _hasScannedAhead = true;
-    }
-
-    private async ValueTask<ReadOnlyMemory<byte>?> GetAsync(long number, CancellationToken ct)
-    {
-        while (_prefetches.Count < PrefetchesMax && _numbersToPrefetch.TryDequeue(out var next))
-        {
-            _prefetches[next] = storage.GetAsync(blocks.KeyOf(next), request.ReadPayloads, ct).AsTask();
-        }
-
-        // An unlisted block may have been written since the listing.
-        return _prefetches.Remove(number, out var get) ? await get : await storage.GetAsync(blocks.KeyOf(number), request.ReadPayloads, ct);
     }
 
     private BlockInspection Describe(long number, BlockVerdict verdict, string? problem, BlockHeader header, ReadOnlyMemory<byte> bytes)

@@ -57,10 +57,10 @@ internal sealed class ReplicatedInspectionSource(
     public async ValueTask<bool> IsOnLogStoresAsync(string log, long segment, CancellationToken ct) =>
         options.IsReplicated && await ReplicaProbe.IsUsedAsync(_health, new(log, segment), (options.Replicas / 2) + 1, ct);
 
-    public ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct) =>
-        request.SealedAs is not null ? objects.OpenAsync(log, segment, request, ct)
-        : request.Replicas is null ? unreplicated.OpenAsync(log, segment, request, ct)
-        : new(new ReplicatedScan(ReplicaSet.Parse(log, segment, request.Replicas), new(log, segment), request, _health));
+    public IAsyncEnumerable<BlockInspection> ScanAsync(string log, long segment, ScanRequest request, CancellationToken ct) =>
+        request.Segment?.SealedAs is not null ? objects.ScanAsync(log, segment, request, ct)
+        : request.Segment?.Replicas is not { } replicas ? unreplicated.ScanAsync(log, segment, request, ct)
+        : new ReplicatedScan(ReplicaSet.Parse(log, segment, replicas), new(log, segment), request, _health).ReadAsync(ct);
 
     public async ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct)
     {

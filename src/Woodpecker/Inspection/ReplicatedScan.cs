@@ -11,12 +11,13 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// Scans all replicas of a segment side by side, and returns each block from one that has it intact. A block is damaged only if every log
 /// store has answered without it. Stores serve only durable bytes, so no block is torn.
 /// </summary>
-internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest request, StoreHealth health) : ISegmentScan
+internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest request, StoreHealth health) : IAsyncDisposable
 {
     private readonly List<Replica> _replicas = [];
 
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
+        await using var closesReplicas = this;
         var (next, spare) = (new LogPosition(id.Segment, 0), set.Stores.Length - set.Size.FenceReplies);
         foreach (var store in set.Stores)
         {
@@ -113,10 +114,6 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
 
         public List<string> TakeProblems() => Interlocked.Exchange(ref _problems, []);
 
-        public async ValueTask DisposeAsync()
-        {
-            await (_blocks?.DisposeAsync() ?? default);
-            await scan.DisposeAsync();
-        }
+        public ValueTask DisposeAsync() => _blocks?.DisposeAsync() ?? default;
     }
 }

@@ -12,25 +12,18 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// </summary>
 internal sealed class SealedSegmentScan(
     ObjectInspectionSource storage, string log, SealedIndex index, string copyName, ReadOnlyMemory<byte> indexBytes,
-    ScanRequest request, IReadOnlyDictionary<int, long> partSizes) : ISegmentScan
+    ScanRequest request, IReadOnlyDictionary<int, long> partSizes)
 {
-    /// <summary>The maximum number of concurrent requests.</summary>
-    private const int PrefetchesMax = 8;
-    private readonly Queue<Task<ReadOnlyMemory<byte>?>> _prefetches = new();
-
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        var requested = 0;
+        await using var ahead = new ReadAhead(index.Blocks.Select((_, number) => (long)number), number =>
+        {
+            var block = index.Blocks[(int)number];
+            return storage.GetRangeAsync(KeyOf(block), block.Offset, request.ReadPayloads ? block.Bytes : BlockHeader.Bytes, ct);
+        });
         for (var number = 0; number < index.Blocks.Count; number++)
         {
-            while (requested < index.Blocks.Count && _prefetches.Count < PrefetchesMax)
-            {
-                var next = index.Blocks[requested++];
-                _prefetches.Enqueue(
-                    storage.GetRangeAsync(KeyOf(next), next.Offset, request.ReadPayloads ? next.Bytes : BlockHeader.Bytes, ct).AsTask());
-            }
-
-            yield return Classify(number, await _prefetches.Dequeue());
+            yield return Classify(number, await ahead.GetAsync(number));
         }
 
         var end = new LogPosition(index.Segment, index.Entries);
@@ -41,15 +34,6 @@ internal sealed class SealedSegmentScan(
             Problem: endsEarly ? $"expected entries up to {request.Confirmed}, found an index that ends at {end}" : null,
             IsFooter: true, PayloadBytes: 0, First: end, EntryCount: 0, index.Epoch, Confirmed: end,
             Header: indexBytes[..BlockHeader.Bytes], Entries: []) { Key = LogObjectKeys.SealedIndex(log, index.Segment, copyName) };
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var prefetch in _prefetches)
-        {
-            await Task.WhenAny(prefetch);
-            _ = prefetch.Exception; // Ignore errors of unused prefetches.
-        }
     }
 
     private BlockInspection Classify(int number, ReadOnlyMemory<byte>? bytes)

@@ -43,32 +43,37 @@ internal sealed class SegmentListing(string log, long segment)
     /// Finds the first copy whose parts all exist and have the sizes recorded in its index. Any such copy will do, because they all hold
     /// the same entries.
     /// </summary>
-    public async ValueTask<(string Name, SealedIndex Index, ReadOnlyMemory<byte> Bytes)?> FindCompleteCopyAsync(
-        ObjectInspectionSource storage, CancellationToken ct)
+    public async ValueTask<(string Name, SealedIndex Index)?> FindCompleteCopyAsync(ObjectInspectionSource storage, CancellationToken ct)
     {
         foreach (var name in _copiesWithIndex)
         {
-            if (await storage.TryGetAsync(LogObjectKeys.SealedIndex(log, segment, name), ct) is not { } bytes)
+            // A corrupt index is reported as damage only for the copy that the segment's metadata record refers to.
+            if (await ReadIndexAsync(storage, name, ct) is ({ } index, _, _) && index.Blocks.GroupBy(b => b.Part)
+                .All(part => PartsOf(name).GetValueOrDefault(part.Key, -1) == part.Sum(b => (long)b.Bytes)))
             {
-                continue;
-            }
-
-            try
-            {
-                var index = SealedIndex.Decode(bytes.Span, log, segment, name);
-                var sizes = index.Blocks.GroupBy(b => b.Part).ToDictionary(g => g.Key, g => g.Sum(b => (long)b.Bytes));
-                if (sizes.All(s => PartsOf(name).TryGetValue(s.Key, out var size) && size == s.Value))
-                {
-                    return (name, index, bytes);
-                }
-            }
-            catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
-            {
-                // Try the next copy. A corrupt index is reported as damage only for the copy that the segment's metadata record refers to.
-                continue;
+                return (name, index);
             }
         }
 
         return null;
+    }
+
+    public async ValueTask<(SealedIndex? Index, ReadOnlyMemory<byte> Bytes, string? Problem)> ReadIndexAsync(
+        ObjectInspectionSource storage, string name, CancellationToken ct)
+    {
+        var key = LogObjectKeys.SealedIndex(log, segment, name);
+        if (await storage.GetAsync(key, payload: true, ct) is not { } bytes)
+        {
+            return (null, default, "expected an index, found no object");
+        }
+
+        try
+        {
+            return (SealedIndex.Decode(bytes.Span, log, segment, key), bytes, null);
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
+        {
+            return (null, bytes, e.Message);
+        }
     }
 }

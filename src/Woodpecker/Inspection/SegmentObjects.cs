@@ -12,7 +12,9 @@ internal sealed class SegmentObjects(string log, long segment)
     private readonly List<(long Number, string Key)> _superseded = [];
     private (string Suffix, long FencingToken) _originalWriter = ("", long.MaxValue);
 
-    public int Count => _blocks.Count;
+    public string Log => log;
+
+    public long Segment => segment;
 
     public IEnumerable<long> Numbers => _blocks.Keys;
 

@@ -148,8 +148,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
     private async ValueTask VerifyAsync(
         string path, string log, long segment, LogPosition end, bool isFinished, CancellationToken ct)
     {
-        var request = new ScanRequest(end, isFinished, ReadPayloads: true, HasMetadata: true, SealedAs: null);
-        await using var scan = new LocalSegmentScan(await OpenAsync(path, ct), log, segment, request);
+        var scan = new LocalSegmentScan(await OpenAsync(path, ct), log, segment, new(end, isFinished, ReadPayloads: true));
         var entries = 0L;
         await foreach (var block in scan.ReadAsync(ct))
         {
