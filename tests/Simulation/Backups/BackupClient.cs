@@ -1,3 +1,4 @@
+using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host;
@@ -91,6 +92,8 @@ internal sealed class BackupClient
     public async Task FinishAsync()
     {
         var (client, restorer) = (Client("restorer"), new SimOperator(_world, "restore"));
+        var restore = new BackupRestore(_world, client, restorer);
+        await (_plan.IsThorough ? restore.ChangeGrantAsync(OperatePrivilegeType.Grant) : Task.CompletedTask);
         await (_plan.IsThorough ? client.UntilTrueAsync("a backup after the faults", () => BackUpAsync(restorer)) : Task.CompletedTask);
         if (_plan.IsThorough && _hasFaults && _world.Options.Deployment == Deployment.Quorum)
         {
@@ -104,7 +107,8 @@ internal sealed class BackupClient
 
         if (_plan.IsThorough && !_world.Violations.Any)
         {
-            await new BackupRestore(_world, client, restorer, _editors[0]).RunAsync(_backups[_random.Next(_backups.Count)].Found);
+            var (chosen, access) = (_backups[_random.Next(_backups.Count)].Found, _backups[^1].Found.Manifest.Access);
+            await restore.RunAsync(chosen with { Manifest = chosen.Manifest with { Access = access } }, _editors[0]);
             Happened.Shared.Add(Restored);
         }
     }

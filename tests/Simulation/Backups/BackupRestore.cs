@@ -1,4 +1,5 @@
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.Workload;
@@ -7,25 +8,46 @@ using MiniMilvus.Transport;
 
 namespace MiniMilvus.Simulation.Backups;
 
-/// <summary>Empties the deployment, restores a backup through a proxy, and compares the result with that backup.</summary>
-internal sealed class BackupRestore(SimWorld world, SimClient client, SimOperator restorer, CollectionEditor reader)
+/// <summary>
+/// Empties the deployment, restores a backup through a proxy, and compares the result with that backup. The restore is interrupted, and
+/// resumes on a server that an application has begun to use.
+/// </summary>
+internal sealed class BackupRestore(SimWorld world, SimClient client, SimOperator restorer)
 {
-    public async Task RunAsync(StoredBackup backup)
+    private const string Rule = "D8 a restore changes only what it announces";
+
+    private static readonly GrantEntity s_grant = new()
+    {
+        Role = new() { Name = "public" },
+        Object = new() { Name = "Collection" },
+        ObjectName = "*",
+        DbName = "default",
+        Grantor = new() { Privilege = new() { Name = "Query" } },
+    };
+
+    /// <summary>Lets all users query all collections, or ends that.</summary>
+    public Task ChangeGrantAsync(OperatePrivilegeType type) =>
+        client.UntilOkAsync($"{type} to public", (s, c) => s.OperatePrivilege(new() { Entity = s_grant, Type = type }, c));
+
+    public async Task RunAsync(StoredBackup backup, CollectionEditor reader)
     {
         await EmptyAsync();
-        var address = world.Front.Address;
-        await restorer.RunAsync(async command =>
+        if (backup.Collections is [.., var last] && last.Reader.Manifest.Collection.Name is var name)
         {
-            using var connections = Connections.ToRoles("", null, command.Time, command.Platform.OpenChannel);
-            var invoker = connections.Connect(address);
-            var target = new RestoreTarget(invoker, address, "default", command.Time);
-            var restore = new DeploymentRestore(
-                backup.Manifest, backup.Collections.ConvertAll(c => c.Reader), invoker, address, command.Output, command.Time);
-            await restore.RunAsync(
-                source => new RestoreJob(source, target, command.Platform.RandomHex(8), command.Output, command.Time)
-                    .RunAsync(source.Manifest.Collection.Name, _ => Task.CompletedTask, default),
-                default);
-        });
+            await RestoreAsync(backup, resumes: false, stopsAt: last.Reader);
+            await client.UntilOkAsync($"create {name}", (s, c) => s.CreateCollection(Wire.Create(name, 1, false), c));
+            Require(await RestoreAsync(backup, resumes: true) is { Reason: ErrorReason.CollectionAlreadyExists },
+                $"--resume took the application's collection {name} for its own");
+            await client.UntilOkAsync($"drop {name}", (s, c) => s.DropCollection(new() { CollectionName = name }, c));
+        }
+
+        await ChangeGrantAsync(OperatePrivilegeType.Revoke);
+        await client.UntilOkAsync("create resident", (s, c) => s.CreateCollection(Wire.Create("resident", 1, false), c));
+        var failure = await RestoreAsync(backup, resumes: true);
+        Require(failure is null, $"--resume failed: {failure?.Message}");
+        var granted = new SelectGrantResponse();
+        await client.UntilOkAsync("list grants", async (s, c) => (granted = await s.SelectGrant(new() { Entity = s_grant }, c)).Status);
+        Require(granted.Entities.All(grant => grant.Grantor.Privilege.Name != "Query"), "all users can now query the resident collection");
 
         // A collection whose creation was in progress has no index yet, and cannot be loaded.
         foreach (var (source, expected) in backup.Collections.Where(c => !c.Reader.Manifest.Collection.Indexes.IsEmpty)
@@ -39,6 +61,41 @@ internal sealed class BackupRestore(SimWorld world, SimClient client, SimOperato
             {
                 world.Violations.Add(BackupClient.Rule, $"the restore of {source.Manifest.Collection.Name}: {difference}");
             }
+        }
+    }
+
+    private void Require(bool holds, string violation)
+    {
+        if (!holds)
+        {
+            world.Violations.Add(Rule, violation);
+        }
+    }
+
+    /// <summary>Returns the error with which the restore was rejected or stopped, if any.</summary>
+    private async Task<MiniMilvusException?> RestoreAsync(StoredBackup backup, bool resumes, BackupReader? stopsAt = null)
+    {
+        var address = world.Front.Address;
+        try
+        {
+            await restorer.RunAsync(async command =>
+            {
+                using var connections = Connections.ToRoles("", null, command.Time, command.Platform.OpenChannel);
+                var invoker = connections.Connect(address);
+                var target = new RestoreTarget(invoker, address, "default", command.Time);
+                var sources = backup.Collections.ConvertAll(c => c.Reader);
+                await new DeploymentRestore(backup.Manifest, sources, invoker, address, command.Output, command.Time) { Resumes = resumes }
+                    .RunAsync(
+                        source => source == stopsAt ? throw MiniMilvusException.Invalid("interrupted")
+                            : new RestoreJob(source, target, command.Platform.RandomHex(8), command.Output, command.Time)
+                                .RunAsync(source.Manifest.Collection.Name, _ => Task.CompletedTask, default),
+                        default);
+            });
+            return null;
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
+        {
+            return e;
         }
     }
 

@@ -15,7 +15,7 @@ internal sealed class DamagedCopy
 {
     public const string Tolerated = "a server tolerated damage", Rejected = "damage kept a server from working";
     public const string TornTail = "damage passed as a torn tail", PartialBackup = "a backup saved the undamaged collections";
-    public const string RowsLost = "a repair lost announced rows";
+    public const string RowsLost = "a repair lost announced rows", TimeToLiveReturned = "a repair brought back a time to live";
 
     private const string Verifies = "D9 verify passes only if a server works", Silent = "D9 a server never hides a loss";
     private const string Advises = "D9 a destructive repair is the last resort", Repairs = "D9 a repair loses only what it announces";
@@ -211,6 +211,9 @@ internal sealed class DamagedCopy
             var gone = servable.GetValueOrDefault(name, []).Except(rows).Where(row => _history.Rows[name].Contains(row)).ToList();
             Require(Repairs, _history.FindUnannounced(name, rows) is { } wrong ? $"{wrong}; announced: {said}" : null);
             Require(Repairs, gone.Count > 0 ? $"{gone.Count} rows of {name} were served before; announced: {said}" : null);
+            var expires = _damage.Kind == Damage.OldMetadata && await _server.HasTimeToLiveAsync(name);
+            Require(Repairs, expires && !said.Contains($"LOST rows of '{name}' older") ? $"{name} expires again; announced: {said}" : null);
+            Count(TimeToLiveReturned, expires);
             Count(RowsLost, _history.Rows[name].Except(rows).Any());
         }
 

@@ -38,7 +38,7 @@ internal sealed class RotRun(int seed)
         .. seeds < 12 ? [] : (string[])
         [
             DamagedCopy.TornTail, DamagedCopy.RepairedBy(RotOperator.Cut), DamagedCopy.RepairedBy(RotOperator.Segments),
-            .. s_commonKinds.Select(NameOf),
+            DamagedCopy.TimeToLiveReturned, .. s_commonKinds.Select(NameOf),
         ],
         .. seeds < 48 ? [] : (string[])[DamagedCopy.RepairedBy(RotOperator.Metadata), .. s_rareKinds.Select(NameOf)],
     ];
@@ -140,6 +140,16 @@ internal sealed class RotRun(int seed)
         await WriteAsync(Pick([2, 10, 20]));
         Require(await server.FlushAsync(RotServer.Collections.Where(_ => _random.Next(3) == 0).ToList()));
         await world.DelayAsync(TimeSpan.FromSeconds(Pick([0, 1, 3])));
+        if (seed % 5 == 0)
+        {
+            // Metadata that is recent enough for `repair metadata` to accept, with a time to live that is then removed.
+            await server.SetTimeToLiveAsync(RotServer.Collections[1], 86_400);
+            await server.StopAsync(kills: true);
+            _earlier = await StorageImage.TakeAsync(world);
+            await server.StartAsync();
+            await server.SetTimeToLiveAsync(RotServer.Collections[1], 0);
+        }
+
         await WriteAsync(Pick([2, 10]));
         await server.StopAsync(kills: _random.Next(3) > 0);
         _final = await StorageImage.TakeAsync(world);

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Host;
@@ -7,6 +8,7 @@ using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
 using Status = MiniMilvus.Contracts.Wire.Common.Status;
+using TimeToLive = MiniMilvus.Core.Catalog.TimeToLive;
 
 namespace MiniMilvus.Simulation.Rot;
 
@@ -77,6 +79,18 @@ internal sealed class RotServer(SimWorld world, RowHistory history)
         var described = await RetryAsync("describe", (s, c) => s.DescribeCollection(new() { CollectionName = name }, c), m => m.Status);
         (history.Ids[name], history.Rows[name]) = (new(described!.CollectionID), []);
     }
+
+    /// <summary>Zero removes it.</summary>
+    public async Task SetTimeToLiveAsync(string name, int seconds)
+    {
+        var request = new AlterCollectionRequest { CollectionName = name };
+        request.Properties.AddPairs(new Dictionary<string, string> { [TimeToLive.Property] = $"{seconds}" });
+        _ = await RetryAsync($"alter {name}", (s, c) => s.AlterCollection(request, c), m => m) ?? throw new TimeoutException(Failure);
+    }
+
+    public async Task<bool> HasTimeToLiveAsync(string name) =>
+        await RetryAsync("describe", (s, c) => s.DescribeCollection(new() { CollectionName = name }, c), m => m.Status) is { } described
+        && described.Properties.Any(p => p is { Key: TimeToLive.Property, Value: not "0" });
 
     /// <summary>Returns the rows of each collection that can be read.</summary>
     public async Task<Dictionary<string, Dictionary<long, long>>> ReadAsync()
