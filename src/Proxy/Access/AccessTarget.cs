@@ -3,6 +3,7 @@ using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Proxy.Ddl;
+using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Snapshots;
 using MiniMilvus.Storage.Catalog;
 
@@ -34,7 +35,7 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
             GetFlushStateRequest { CollectionName: "" } r =>
                 [.. r.SegmentIDs.Select(id => OwnerOf(id, snapshot)).OfType<CollectionRecord>().Select(Of)],
             _ when CollectionsIn(request) is { Count: > 0 } names => [.. names.Select(name => new AccessTarget(database, name))],
-            _ when Field(request, "collectionID") is long id and not 0 => ById(new CollectionId(id), snapshot),
+            _ when MessageFields.Read(request, "CollectionID") is long id and not 0 => ById(new CollectionId(id), snapshot),
             _ => [new(database)],
         };
     }
@@ -43,14 +44,14 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
     public static bool UsesIds(IMessage? request) =>
         request is GetImportStateRequest or GetFlushStateRequest or GetCompactionStateRequest or GetCompactionPlansRequest
             or GetRestoreSnapshotStateRequest or UnpinSnapshotDataRequest or DescribePrewarmTaskRequest
-        || (Field(request, "collectionID") is long and not 0 && CollectionsIn(request).Count == 0);
+        || (MessageFields.Read(request, "CollectionID") is long and not 0 && CollectionsIn(request).Count == 0);
 
     /// <summary>The database in the message, else the current one; null if the message has no such field.</summary>
     public static string? DatabaseOf(IMessage? request, string current) => request switch
     {
         OperatePrivilegeRequest r => Or(r.Entity?.DbName, current),
         SelectGrantRequest r => Or(r.Entity?.DbName, current),
-        _ => (Field(request, "db_name") ?? Field(request, "dbName")) is string named ? Or(named, current) : null,
+        _ => MessageFields.Read(request, "DbName") is string named ? Or(named, current) : null,
     };
 
     public static AccessTarget TargetOf(RestoreSnapshotRequest request, string? database) =>
@@ -78,14 +79,12 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
         snapshot.FindCollection(id) is { State: DdlState.Created } collection ? [Of(collection)] : null;
 
     private static IReadOnlyList<string> CollectionsIn(IMessage? request) =>
-        (Field(request, "collection_name") ?? Field(request, "collectionName") ?? Field(request, "collection_names")) switch
+        (MessageFields.Read(request, "CollectionName") ?? MessageFields.Read(request, "CollectionNames")) switch
         {
             string { Length: > 0 } name => [name],
             IReadOnlyList<string> names => names,
             _ => [],
         };
-
-    private static object? Field(IMessage? request, string name) => request?.Descriptor.FindFieldByName(name)?.Accessor.GetValue(request);
 
     private static string Or(string? named, string current) => string.IsNullOrEmpty(named) ? current : named;
 }

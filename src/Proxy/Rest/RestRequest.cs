@@ -222,6 +222,6 @@ internal sealed class RestRequest(
     {
         WireStatus status => status,
         AlterCollectionSchemaResponse { AlterStatus: { } status } => status,
-        _ => (WireStatus)response.Descriptor.FindFieldByName("status").Accessor.GetValue(response),
+        _ => (WireStatus)MessageFields.Read(response, "Status")!,
     };
 }
