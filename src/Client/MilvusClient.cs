@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Grpc.Core;
@@ -181,11 +182,32 @@ public sealed partial class MilvusClient : IDisposable
         return options;
     }
 
-    private static GrpcChannel OpenChannel(Uri endpoint) => GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions
+    private static GrpcChannel OpenChannel(Uri endpoint)
     {
-        HttpHandler = Http2Handler.Create(), DisposeHttpClient = true, MaxReceiveMessageSize = null, MaxSendMessageSize = null,
-        MaxReconnectBackoff = TimeSpan.FromSeconds(2), // With the default, a restarted server may go unnoticed for two minutes.
-    });
+        // Without a callback, gRPC manages the connection and fails all calls during its own reconnect backoff. With one, each attempt
+        // connects, so only the retry policy decides how soon a restarted server is found.
+        var handler = Http2Handler.Create();
+        handler.ConnectCallback = ConnectAsync;
+        return GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions
+        {
+            HttpHandler = handler, DisposeHttpClient = true, MaxReceiveMessageSize = null, MaxSendMessageSize = null,
+        });
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken ct)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(context.DnsEndPoint, ct);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
 
     /// <summary>Used only for the attributes of spans. Null if the channel's target is not HOST:PORT.</summary>
     private static Uri? EndpointOf(GrpcChannel channel) =>

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
@@ -68,7 +69,9 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
         handler.SslOptions.ClientCertificateContext = certificate;
         // SslOptions are fixed once the handler is in use, whereas a filter can present a renewed certificate on each connection.
         handler.PlaintextStreamFilter = Tls is { } tls ? (context, ct) => tls.ConnectAsync(context.PlaintextStream, ct) : null;
-        handler.ConnectCallback = PeerDialer.Default.ConnectCallback;
+        // A callback also turns off gRPC's reconnect backoff, during which calls to a peer that has returned would still fail.
+        handler.ConnectCallback = async (context, ct) =>
+            new NetworkStream(await PeerDialer.Default.ConnectAsync(context.DnsEndPoint, ct), ownsSocket: true);
         configure(handler);
         var channel = OpenChannel?.Invoke(uri, handler) ?? GrpcChannel.ForAddress(uri, new GrpcChannelOptions
         {
@@ -76,9 +79,6 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
             DisposeHttpClient = true,
             MaxReceiveMessageSize = TransportLimits.ResponseBytesMax,
             MaxSendMessageSize = TransportLimits.RequestBytesMax,
-            // By default it is a minute or two before a process that was away for a while is tried again.
-            InitialReconnectBackoff = TransportLimits.ReconnectPause,
-            MaxReconnectBackoff = TransportLimits.ReconnectPause,
         });
         var invoker = channel.Intercept(new PeerNames(address)).Intercept(Identify);
         lock (_channels)

@@ -9,6 +9,7 @@ internal static class TransportLimits
     /// <summary>Milvus's proxy.grpc.serverMaxSendSize. Query nodes limit their results to the same size.</summary>
     public const int ResponseBytesMax = 512 << 20;
 
+    /// <summary>The longest pause between attempts to resume a session.</summary>
     public static readonly TimeSpan ReconnectPause = TimeSpan.FromMilliseconds(500);
 
     /// <summary>An idle connection is pinged after this delay.</summary>

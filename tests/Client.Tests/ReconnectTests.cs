@@ -1,0 +1,28 @@
+using System.Net;
+using System.Net.Sockets;
+using Grpc.Core;
+
+namespace MiniMilvus.Client.Tests;
+
+public sealed class ReconnectTests
+{
+    [Fact]
+    public async Task Call_after_a_refused_one_connects_without_waiting_for_a_backoff()
+    {
+        var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var endpoint = (IPEndPoint)listener.LocalEndpoint;
+        listener.Dispose();
+        using var client = new MilvusClient(new Uri($"http://{endpoint}"), new MilvusClientOptions { Retry = new() { MaxAttempts = 1 } });
+        var refused = await Assert.ThrowsAsync<RpcException>(() => client.HasCollectionAsync("c"));
+        Assert.Equal(StatusCode.Unavailable, refused.StatusCode);
+
+        using var restarted = new TcpListener(endpoint);
+        restarted.Start();
+        var (accepted, call) = (restarted.AcceptSocketAsync(), client.HasCollectionAsync("c"));
+
+        Assert.Same(accepted, await Task.WhenAny(accepted, call));
+        (await accepted).Dispose();
+        await Assert.ThrowsAsync<RpcException>(() => call);
+    }
+}
