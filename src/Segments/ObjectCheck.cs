@@ -12,8 +12,9 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Segments;
 
 /// <summary>
-/// Reads every object of segments and deletes through the readers that the roles use, and looks for those that metadata names. It changes
-/// nothing and may run beside the owner: what goes while it looks is no damage, nor is what stands in no record.
+/// Reads every object of segments and deletes, and looks for those that metadata names. It decodes small files as the roles do, and streams
+/// large ones (<see cref="LargeFile"/>). It changes nothing and may run beside the owner: an object that is deleted meanwhile, or that no
+/// record references, is not damaged.
 /// </summary>
 public sealed class ObjectCheck
 {
@@ -49,12 +50,13 @@ public sealed class ObjectCheck
         MiniMilvusException? unreadable = null;
         foreach (var collection in keys.GroupBy(key => string.Join('/', key.Split('/').Take(2))))
         {
+            var largeColumns = new Dictionary<string, LargeFile>(StringComparer.Ordinal);
             foreach (var key in collection)
             {
                 ObjectFinding? finding;
                 try
                 {
-                    finding = await CheckAsync(key, ct);
+                    finding = await CheckAsync(key, largeColumns, ct);
                 }
                 catch (MiniMilvusException e)
                 {
@@ -95,14 +97,26 @@ public sealed class ObjectCheck
     }
 
     /// <summary>Null when the object has gone meanwhile.</summary>
-    private async ValueTask<ObjectFinding?> CheckAsync(string key, CancellationToken ct)
+    /// <param name="largeColumns">Those that have been read, and need not be read again for their manifest.</param>
+    private async ValueTask<ObjectFinding?> CheckAsync(string key, Dictionary<string, LargeFile> largeColumns, CancellationToken ct)
     {
         var bytes = 0L;
         try
         {
-            var content = await _store.GetAsync(key, ct);
-            bytes = content.Length;
-            bytes += await CheckContentAsync(key, content, ct);
+            bytes = (await _store.HeadAsync(key, ct))?.Bytes ?? 0;
+            if (Path.GetExtension(key) == ".json" && ObjectPaths.ParseSegment(key) is not null)
+            {
+                bytes += await CheckManifestAsync(key, largeColumns, ct);
+            }
+            else if (bytes > LargeFile.PieceBytes)
+            {
+                CheckLarge(await LargeFile.ReadAsync(_store, key, ct), largeColumns);
+            }
+            else
+            {
+                CheckSmall(key, await _store.GetAsync(key, ct));
+            }
+
             return new ObjectFinding(key, bytes, null);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
@@ -131,20 +145,45 @@ public sealed class ObjectCheck
         return keys;
     }
 
-    /// <returns>How many bytes more were read for it.</returns>
-    private async ValueTask<long> CheckContentAsync(string key, ReadOnlyMemory<byte> content, CancellationToken ct)
+    /// <returns>The bytes of columns that were read for it.</returns>
+    private async ValueTask<long> CheckManifestAsync(string key, Dictionary<string, LargeFile> largeColumns, CancellationToken ct)
+    {
+        var (segment, bytes) = (await SegmentReader.OpenAsync(_store, key, ct), 0L);
+        foreach (var file in segment.Manifest.Files)
+        {
+            bytes += largeColumns.Remove(file.Path, out var known) ? 0 : file.Bytes;
+            await LargeFile.VerifyColumnAsync(segment, file, known, ct);
+        }
+
+        return bytes;
+    }
+
+    private static void CheckLarge(LargeFile file, Dictionary<string, LargeFile> largeColumns)
+    {
+        var parts = file.Key.Split('/');
+        switch (Path.GetExtension(file.Key))
+        {
+            case ".col" when Leading(parts[^1]) is { } field:
+                file.VerifyFrame(field);
+                largeColumns[file.Key] = file;
+                break;
+            case ".idx" when Leading(parts[^1]) is { } index:
+                file.VerifyFrame(index);
+                break;
+            case ".cold":
+                file.VerifyTrailingChecksum();
+                break;
+            case ".del" when parts.Length > 1 && Leading(parts[1]) is { } collection:
+                file.VerifyFrame(collection);
+                break;
+        }
+    }
+
+    private static void CheckSmall(string key, ReadOnlyMemory<byte> content)
     {
         var parts = key.Split('/');
         switch (Path.GetExtension(key))
         {
-            case ".json" when ObjectPaths.ParseSegment(key) is not null:
-                var segment = await SegmentReader.OpenAsync(_store, key, ct);
-                foreach (var file in segment.Manifest.Files)
-                {
-                    await segment.ReadColumnAsync(file.Field, ct);
-                }
-
-                return segment.Manifest.Bytes;
             case ".col" when Leading(parts[^1]) is { } field:
                 ColumnFile.Decode(content, new FieldId(field), key);
                 break;
@@ -157,8 +196,6 @@ public sealed class ObjectCheck
                 DeleteFile.Decode(content, new CollectionId(collection), key);
                 break;
         }
-
-        return 0;
     }
 
     private static bool EndsWithChecksum(ReadOnlySpan<byte> file) =>

@@ -66,6 +66,10 @@ internal static class SealedFile
     public static uint WholeChecksum(ReadOnlySpan<byte> footer) =>
         Crc32C.Finish(Crc32C.Append(~Crc32C.Unmask(BinaryPrimitives.ReadUInt32LittleEndian(footer)), footer));
 
+    /// <summary>Whether a footer is valid, given the CRC-32C of the whole file.</summary>
+    public static bool IsIntact(ReadOnlySpan<byte> footer, uint checksum) =>
+        checksum == WholeChecksum(footer) && !footer[4..8].ContainsAnyExcept((byte)0) && footer[8..].SequenceEqual(EndMagic);
+
     /// <summary>The next column of a content, with the file's name in its errors.</summary>
     public static Column Column(ref ReadOnlyMemory<byte> content, string name)
     {

@@ -140,7 +140,7 @@ internal sealed class SegmentRepair(RepairSource source)
 
         foreach (var file in reader.Manifest.Files)
         {
-            await reader.ReadColumnAsync(file.Field, ct);
+            await LargeFile.VerifyColumnAsync(reader, file, known: null, ct);
         }
     }
 

@@ -25,6 +25,7 @@
 {{- if eq .role "coordinator" }}
   {{- $_ := set $settings "Coordinator:EnableActiveStandby" true }}
   {{- $_ := set $settings "MetaType" "Etcd" }}
+  {{- $_ := set $settings "Scrub:Remote" true }}
   {{- $_ := set $settings "Etcd:Endpoints" (join "," $all.etcd.endpoints | default (printf "%s-etcd:2379" $release)) }}
 {{- else }}
   {{- $addresses := list }}
