@@ -71,6 +71,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
 
     internal static async Task<MiniMilvusServer> StartAsync(HostOptions options, ServerHooks hooks, CancellationToken ct)
     {
+        using var early = new EarlyPort(options);
         InstructionSets.Choose(options.SimdType);
         Storage.Disk.OwnProcess.ReservePoolThreadsForDisks();
         using var spare = new ThreadComputePool("warm-up", 1);
@@ -105,6 +106,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         var own = new OwnAddress(options);
         var api = new ApiPort(tls, new RestOrigins(options.RestOrigins, own), TimeProvider.System);
         api.AddServices(builder.Services);
+        early.AddServices(builder.Services);
         if (options.Security.OwnerOnly)
         {
             await OwnerOnlyPorts.RequireSupportAsync("Turn off Common:Security:OwnerOnly.", ct);
@@ -130,7 +132,11 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         budget = new MemoryBudget(processBytes, () => process.UsedBytes(budget!.ReservedBytes)) { Messages = messages.Room };
         var roles = new RoleHost(options, Platform.Real, own.IsLoopback, budget, builder.AddTelemetry(hooks.ExportsTelemetry), roleTls)
         {
-            Hooks = hooks with { WarmUpStandby = hooks.WarmUpStandby ?? (StandbyWarmUp.IsEnabled ? StandbyWarmUp.RunAsync : null) },
+            Hooks = hooks with
+            {
+                WarmUpStandby = hooks.WarmUpStandby ?? (StandbyWarmUp.IsEnabled ? StandbyWarmUp.RunAsync : null),
+                StandingBy = early.Dispose + hooks.StandingBy,
+            },
         };
         var grpc = builder.Services.AddGrpc(g =>
             (g.MaxReceiveMessageSize, g.MaxSendMessageSize) = (TransportLimits.RequestBytesMax, TransportLimits.ResponseBytesMax));
@@ -145,6 +151,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         discovery.AddServices(builder.Services);
         roles.AddServices(builder.Services.AddSingleton<RoleStreams>());
         var app = builder.Build();
+        var held = new HeldCalls(TimeProvider.System);
         try
         {
             app.Use(StreamReuseRepair.InvokeAsync);
@@ -156,6 +163,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             app.Use(ports.InvokeAsync);
             app.Use((context, next) => roles.Version?.InvokeAsync(context, next) ?? next(context));
             app.Use(api.InvokeAsync);
+            app.Use(held.InvokeAsync);
             if (options.Security.AuthorizationEnabled)
             {
                 app.Use(new Login(roles).InvokeAsync);
@@ -189,7 +197,9 @@ public sealed class MiniMilvusServer : IAsyncDisposable
                 Log.RolesListening(logger, server.RoleAddress);
             }
 
-            await roles.StartAsync(AdvertisedAddress.Of(options, server.RoleAddress), ct);
+            await roles.StartRolesAsync(AdvertisedAddress.Of(options, server.RoleAddress), ct);
+            held.Release();
+            await roles.WaitForRecoveryAsync(ct);
             await warming;
             roles.ReadinessMayHaveChanged = () => discovery.SetServing(roles.Readiness.IsReady);
             roles.ReadinessMayHaveChanged();
@@ -204,6 +214,8 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         }
         catch
         {
+            held.Fail();
+            await (app.Lifetime.ApplicationStarted.IsCancellationRequested ? DrainAsync(app, roles, discovery) : Task.CompletedTask);
             await roles.DisposeAsync();
             await app.DisposeAsync();
             throw;
@@ -216,17 +228,20 @@ public sealed class MiniMilvusServer : IAsyncDisposable
     private async Task StopAsync()
     {
         await _roles.HandOverAsync();
-        using (var drain = new CancellationTokenSource(_roles.DrainTime, TimeProvider.System))
-        {
-            _discovery.Stop();
-            await _roles.StopServingAsync();
-            _app.Services.GetRequiredService<RoleStreams>().End();
-            await _app.StopAsync(drain.Token);
-        }
-
+        await DrainAsync(_app, _roles, _discovery);
         await _roles.DisposeAsync();
         Log.Stopped(_logger);
         await _app.DisposeAsync();
+    }
+
+    /// <summary>Closes the ports, and lets running calls send their replies.</summary>
+    private static async Task DrainAsync(WebApplication app, RoleHost roles, DiscoveryServices discovery)
+    {
+        using var drain = new CancellationTokenSource(roles.DrainTime, TimeProvider.System);
+        discovery.Stop();
+        await roles.StopServingAsync();
+        app.Services.GetRequiredService<RoleStreams>().End();
+        await app.StopAsync(drain.Token);
     }
 
     private static async Task StartListeningAsync(WebApplication app, HostOptions options, CancellationToken ct)
