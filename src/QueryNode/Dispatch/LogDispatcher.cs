@@ -48,7 +48,7 @@ internal sealed class LogDispatcher(PChannel channel, ILogReader log, long queue
         return feed;
     }
 
-    /// <summary>Starts no read until <see cref="Resume"/>, so that the shards that subscribe meanwhile share one.</summary>
+    /// <summary>Leaves new feeds waiting until <see cref="Resume"/>, so that one step gives them all the same read.</summary>
     public void Pause() => Change(_ => _pauses++);
 
     public void Resume() => Change(_ => _pauses--);
@@ -82,20 +82,11 @@ internal sealed class LogDispatcher(PChannel channel, ILogReader log, long queue
         {
             change(afterwards);
 
-            // A read that is far behind a shard would delay it, so it is the last resort.
-            Join((read, feed) => read.IsAtTail || read.Next >= feed.Next, afterwards);
-            while (_pauses == 0 && _waiting.Count > 0 && _reads.Count(r => r.Feeds.Count > 0) < ReadsMax)
+            if (_pauses == 0)
             {
-                var started = new SharedRead(_waiting.MinBy(f => f.ResumeAt)!.ResumeAt);
-                var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                _reads.Add(started);
-                Join((read, _) => read == started, afterwards);
-                _running.RemoveAll(task => task.IsCompleted);
-                _running.Add(ended.Task);
-                afterwards.Add(() => _ = RunAsync(started, ended));
+                ServeWaiting(afterwards);
             }
 
-            Join((_, _) => _pauses == 0, afterwards);
             foreach (var unused in _reads.FindAll(r => r.Feeds.Count == 0))
             {
                 _reads.Remove(unused);
@@ -104,6 +95,24 @@ internal sealed class LogDispatcher(PChannel channel, ILogReader log, long queue
         }
 
         afterwards.ForEach(action => action());
+    }
+
+    private void ServeWaiting(List<Action> afterwards)
+    {
+        // A read that is far behind a shard would delay it, so it is the last resort.
+        Join((read, feed) => read.IsAtTail || read.Next >= feed.Next, afterwards);
+        while (_waiting.Count > 0 && _reads.Count(r => r.Feeds.Count > 0) < ReadsMax)
+        {
+            var started = new SharedRead(_waiting.MinBy(f => f.ResumeAt)!.ResumeAt);
+            var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _reads.Add(started);
+            Join((read, _) => read == started, afterwards);
+            _running.RemoveAll(task => task.IsCompleted);
+            _running.Add(ended.Task);
+            afterwards.Add(() => _ = RunAsync(started, ended));
+        }
+
+        Join((_, _) => true, afterwards);
     }
 
     private void Join(Func<SharedRead, ShardFeed, bool> isSuitable, List<Action> afterwards) => _waiting.RemoveAll(feed =>

@@ -99,6 +99,31 @@ public sealed class SharedReadTests
         Assert.Equal(missed, await NextAsync(late));
     }
 
+    /// <summary>Allocations stand for work: offering every waiting feed to the reads at each subscription would be quadratic.</summary>
+    [Fact]
+    public void Cost_of_a_subscription_does_not_grow_with_the_shards_that_open_together()
+    {
+        var (log, feeds) = (new FakeLog(), new List<ShardFeed>());
+        var dispatcher = new LogDispatcher(s_slow.PChannel, log, 1 << 20, _ => { });
+        dispatcher.Pause();
+
+        var (first, second) = (Subscribe(), Subscribe());
+
+        Assert.InRange(second, 0, 2 * first);
+        feeds.ForEach(feed => feed.Dispose());
+
+        long Subscribe()
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            for (var i = 0; i < 500; i++)
+            {
+                feeds.Add(dispatcher.Subscribe(new VChannel($"p_{feeds.Count}v0"), log.End, new SafeTime()));
+            }
+
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
     /// <summary>D6.</summary>
     [Fact]
     public async Task Shard_whose_start_is_truncated_fails_alone()
