@@ -72,8 +72,9 @@ public sealed class DataNodeRole : IDisposable
         var slots = new MemoryQuota(options.FlushConcurrency); // Used as a semaphore: one unit per running flush.
         var replay = new SegmentReplay(logReader, _retry);
         var small = new SmallSegments(catalog, _retry, options);
+        var evicted = new EvictedRows(replay, memory, options.BufferBytesMax / 4, _log);
         var flusher = new SegmentFlusher(
-            catalog, files, flushing, small, replay, _live, _budget, slots, _retry, time, stations, _metrics, _log);
+            catalog, files, flushing, small, replay, evicted, _live, _budget, slots, _retry, time, stations, _metrics, _log);
         var deletes = new DeleteFlusher(files, flushing, replay, _live, time, _metrics, _log);
         _context = new NodeContext(
             logReader, catalog, flusher, deletes, seals, _budget, memory, _retry, time, stations, _metrics, _log, options);

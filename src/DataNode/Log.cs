@@ -126,6 +126,9 @@ internal static partial class Log
     [LoggerMessage(5015, LogLevel.Information, "{Channel}: collection {Collection} dropped, buffers released")]
     public static partial void CollectionDropped(ILogger logger, VChannel channel, CollectionId collection);
 
+    [LoggerMessage(5035, LogLevel.Information, "pchannel {Channel}: replaying {Segments} evicted segments in one read")]
+    public static partial void BuffersReplayedTogether(ILogger logger, PChannel channel, int segments);
+
     [LoggerMessage(5031, LogLevel.Information, "pchannel {Channel}: handed over to data node {Node}")]
     public static partial void ChannelHandedOver(ILogger logger, PChannel channel, long node);
 

@@ -151,6 +151,37 @@ public sealed class ManyCollectionsTests
         Assert.Same(half.Task, await Task.WhenAny(half.Task, Task.Delay(TimeSpan.FromSeconds(20))));
     }
 
+    /// <summary>A read for each evicted segment would deliver the log more than fifty times.</summary>
+    [Theory, InlineData(120, 1), InlineData(120, 4), InlineData(240, 4)]
+    public async Task Passes_over_the_log_do_not_grow_with_the_number_of_evicted_segments(int shards, int insertsEach)
+    {
+        const int RowBytes = 40;
+        await using var world = new World();
+        world.Options = world.Options with { BufferBytesMax = shards * insertsEach * RowBytes / 4, SealPressureBytes = long.MaxValue };
+        var segments = new List<(VChannel Shard, SegmentId Id)>();
+        foreach (var shard in await CreateAsync(world, shards))
+        {
+            segments.Add((shard, await world.CreateSegmentAsync(shard)));
+        }
+
+        for (var key = 0; key < insertsEach; key++)
+        {
+            segments.ForEach(segment => world.Log.Append(segment.Shard, World.Insert(segment.Shard, segment.Id, key)));
+        }
+
+        await using var node = world.Start();
+        var (allSealed, other) = (new TaskCompletionSource(), await world.CreateCollectionAsync(1));
+        node.Life.Hold = what => what.StartsWith("put", StringComparison.Ordinal) ? allSealed.Task : Task.CompletedTask;
+        segments.ForEach(segment => world.Log.Append(segment.Shard, World.Flush(segment.Shard, segment.Id)));
+        await world.ManualFlushAsync(other);
+        allSealed.SetResult();
+        var flushed = await world.UntilAsync(
+            s => segments.TrueForAll(segment => s.FindSegment(segment.Shard.Collection, segment.Id)?.State == SegmentState.Flushed));
+
+        await Truth.CheckAsync(world, flushed);
+        Assert.InRange(world.Log.Given, world.Log.Messages.Count + 1, 20 * world.Log.Messages.Count);
+    }
+
     private static async Task PutLogCheckpointAsync(World world, VChannel shard, LogPosition heldAt, LogPosition log)
     {
         await world.Coordinator.PutAsync(

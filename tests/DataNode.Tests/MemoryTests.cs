@@ -124,6 +124,35 @@ public sealed class MemoryTests
         Assert.Equal(0, seals);
     }
 
+    /// <summary>D6: the shared read starts at the rows of the dropped collection, which have been truncated.</summary>
+    [Fact]
+    public async Task Evicted_segment_is_flushed_although_the_read_that_it_shares_fails()
+    {
+        await using var world = new World();
+        world.Options = world.Options with { BufferBytesMax = 20 * MessageBytes, SealPressureBytes = long.MaxValue, FlushConcurrency = 1 };
+        var segments = new List<(VChannel Shard, SegmentId Id, LogPosition Start)>();
+        for (var id = 10; id < 40; id++)
+        {
+            var (shard, start) = (await world.CreateCollectionAsync(id), world.Log.End);
+            segments.Add((shard, await world.CreateSegmentAsync(shard), start));
+            world.Log.Append(shard, World.Insert(shard, segments[^1].Id, [.. Enumerable.Range(0, 10).Select(key => (long)key)]));
+        }
+
+        var (doomed, kept, blocker, idle) = (segments[0], segments[1], segments[^1], await world.CreateCollectionAsync(1));
+        await using var node = world.Start();
+        var inLine = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Life.Hold = what => what.StartsWith("put", StringComparison.Ordinal) ? inLine.Task : Task.CompletedTask;
+        Array.ForEach([blocker, doomed, kept], segment => world.Log.Append(segment.Shard, World.Flush(segment.Shard, segment.Id)));
+        await world.ManualFlushAsync(idle);
+        var dropping = world.View.Current.FindCollection(doomed.Shard.Collection)! with { State = DdlState.Dropping };
+        await world.Coordinator.PutAsync(CatalogKeys.Collection(dropping.Id), CatalogCodec.Encode(dropping));
+        world.Log.TruncatedUntil = kept.Start;
+        inLine.SetResult();
+
+        await world.UntilAsync(s => s.FindSegment(kept.Shard.Collection, kept.Id) is { State: SegmentState.Flushed, Rows: 10 });
+        Assert.False(node.Ended.IsCompleted);
+    }
+
     /// <summary>Found by the simulation (seed 947).</summary>
     [Theory, InlineData(true), InlineData(false)]
     public async Task Evicted_rows_of_a_dropped_collection_or_partition_are_not_missed(bool isCollection)

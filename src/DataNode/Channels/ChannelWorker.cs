@@ -271,7 +271,10 @@ internal sealed class ChannelWorker
             scheduler.StartDeleteFlush(shard);
         }
 
-        while (_context.Budget.IsFull && scheduler.UploadsInFlight == 0 && FindLargestGrowingBuffer() is var (shard, buffer))
+        // Free more than the next message needs, or a replay of many small segments would scan all buffers for each one.
+        var target = _context.Budget.BytesMax - (_context.Budget.BytesMax / 16);
+        var candidates = _context.Budget.IsFull && scheduler.UploadsInFlight == 0 ? GrowingBuffersLargestFirst() : [];
+        foreach (var (shard, buffer) in candidates.TakeWhile(_ => _context.Budget.Used >= target))
         {
             scheduler.RequestSeal(shard, buffer, "memory", now);
             Log.BufferEvicted(_context.Log, buffer.Segment, shard.Channel, buffer.Bytes);
@@ -299,8 +302,7 @@ internal sealed class ChannelWorker
         }
 
         // The largest segments that together hold half of the rows: one during a bulk load, and many if all collections are small.
-        var growing = _shards.All.SelectMany(s => s.Segments.Values, (shard, buffer) => (Shard: shard, Buffer: buffer))
-            .Where(g => !g.Buffer.IsSealed && g.Buffer.Bytes > 0).OrderByDescending(g => g.Buffer.Bytes).ToList();
+        var growing = GrowingBuffersLargestFirst();
         var total = growing.Sum(g => g.Buffer.Bytes);
         var left = total;
         foreach (var (shard, buffer) in growing.TakeWhile(_ => 2 * left > total))
@@ -310,22 +312,11 @@ internal sealed class ChannelWorker
         }
     }
 
-    private (Shard Shard, WriteBuffer Buffer)? FindLargestGrowingBuffer()
-    {
-        (Shard Shard, WriteBuffer Buffer)? largest = null;
-        foreach (var shard in _shards.All)
-        {
-            foreach (var buffer in shard.Segments.Values)
-            {
-                if (!buffer.IsSealed && buffer.Bytes > (largest?.Buffer.Bytes ?? 0))
-                {
-                    largest = (shard, buffer);
-                }
-            }
-        }
-
-        return largest;
-    }
+    private List<(Shard Shard, WriteBuffer Buffer)> GrowingBuffersLargestFirst() =>
+    [
+        .. _shards.All.SelectMany(s => s.Segments.Values, (shard, buffer) => (Shard: shard, Buffer: buffer))
+            .Where(g => !g.Buffer.IsSealed && g.Buffer.Bytes > 0).OrderByDescending(g => g.Buffer.Bytes),
+    ];
 
     /// <summary>Sets the timer to sweep after the delay, unless an earlier sweep is already scheduled.</summary>
     private void ScheduleSweep(TimeSpan delay, ITimer timer)

@@ -21,12 +21,13 @@ namespace MiniMilvus.DataNode.Flush;
 /// </summary>
 internal sealed class SegmentFlusher(
     CatalogView catalog, IObjectStore objects, IComputePool compute, SmallSegments small,
-    SegmentReplay replay, LiveAttempts live, MemoryQuota budget,
+    SegmentReplay replay, EvictedRows evicted, LiveAttempts live, MemoryQuota budget,
     MemoryQuota slots, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
 {
     /// <returns>False if the segment has been dropped or compacted.</returns>
     public async Task<bool> FlushAsync(ChannelLease lease, VChannel channel, WriteBuffer buffer, CancellationToken ct)
     {
+        using var turn = buffer is { IsEvicted: true, IsDiscarded: false, Rows: > 0 } ? evicted.Enqueue(lease, channel, buffer) : null;
         using var slot = await slots.ReserveAsync(1, ct);
         if (buffer.Rows == 0 || buffer.IsDiscarded)
         {
@@ -35,15 +36,16 @@ internal sealed class SegmentFlusher(
 
         var startedAt = time.GetTimestamp();
         var record = CreateRecord(channel, buffer, SegmentState.Flushed) with { Rows = buffer.Rows };
-        var rows = buffer.IsEvicted ? await TryReplayAsync(record, ct) : buffer.Read();
+        var rows = turn is null ? buffer.Read() : await TryReplayAsync(record, turn, ct);
         if (rows is null)
         {
             return false;
         }
 
-        using var replayMemory = budget.Charge(buffer.IsEvicted ? rows.Batches.Sum(b => b.Bytes) : 0);
         using var attempt = live.Begin();
         record = await UploadAsync(lease, attempt, record, rows, ct);
+        rows = null; // Replayed rows must not stay in memory while commits are slow.
+        turn?.Dispose();
         slot.Dispose(); // The commits of many small segments then share their metadata writes.
         var committed = await CommitAsync(lease, channel, record, ct);
         if (committed)
@@ -88,11 +90,11 @@ internal sealed class SegmentFlusher(
     /// Reads an evicted segment's rows from the log. Returns null if they are gone because the collection or partition is being dropped.
     /// The log is not retained for a dropped collection, and this node may not have read the drop message yet.
     /// </summary>
-    private async ValueTask<ColumnAssembly?> TryReplayAsync(SegmentRecord segment, CancellationToken ct)
+    private async ValueTask<ColumnAssembly?> TryReplayAsync(SegmentRecord segment, EvictedRows.Turn turn, CancellationToken ct)
     {
         try
         {
-            return ColumnAssembly.Of(await replay.CollectAsync(segment, [new LoggedSegment(segment, segment.DeletesUntil)], ct));
+            return ColumnAssembly.Of(await evicted.ReadAsync(turn, ct));
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
         {

@@ -50,6 +50,20 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
             .Select(b => b with { Rows = WithFieldsOf(newest!, b.Rows) })];
     }
 
+    /// <summary>Replays the rows of sealed buffers of one log in a single read.</summary>
+    public async Task<Dictionary<SegmentId, List<BufferedRows>>> CollectAsync(
+        PChannel channel, List<WriteBuffer> buffers, CancellationToken ct)
+    {
+        var segments = buffers.ToDictionary(buffer => buffer.Segment, _ => new List<BufferedRows>());
+        var (from, until) = (buffers.Min(b => b.ResumeFrom.Position), buffers.Max(b => b.LastInsert).Next);
+        var inserts = await retry.RunAsync($"replaying segment {buffers[0].Segment}", token => ReadAsync(channel, from, until, message =>
+            message.Body is InsertBody insert && segments.TryGetValue(insert.Segment, out var rows)
+                ? (Segment: rows, Rows: new BufferedRows(insert.Rows, message.CommitTick))
+                : default((List<BufferedRows> Segment, BufferedRows Rows)?), token), ct);
+        inserts.FindAll(insert => insert.Rows.Rows.Count > 0).ForEach(insert => insert.Segment.Add(insert.Rows));
+        return segments;
+    }
+
     /// <summary>Adds a column of nulls for each field that the rows predate, as compaction does.</summary>
     private static RowBatch WithFieldsOf(RowBatch newest, RowBatch rows) => rows.Columns.Length == newest.Columns.Length
         ? rows
@@ -119,21 +133,29 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
                 $"{file.Path}: expected {file.Deletes} deletes between {file.From} and {file.Until}, found {count} on replay (T4)");
     }
 
-    private async ValueTask<List<T>> ReadAsync<T>(
+    private ValueTask<List<T>> ReadAsync<T>(
         VChannel channel, LogPosition from, LogPosition until, Func<LogMessage, T?> selector, CancellationToken ct)
+        where T : struct => ReadAsync(channel.PChannel, from, until, message => message.Channel == channel ? selector(message) : null, ct);
+
+    private async ValueTask<List<T>> ReadAsync<T>(
+        PChannel channel, LogPosition from, LogPosition until, Func<LogMessage, T?> selector, CancellationToken ct)
         where T : struct
     {
         var entries = new List<T>();
-        await foreach (var next in log.ReadAsync(channel.PChannel, from, ct).WithCancellation(ct))
+        await foreach (var next in log.ReadAsync(channel, from, ct).WithCancellation(ct))
         {
             if (next.Message is not { } message)
             {
                 continue;
             }
 
-            if (message.Position < until && message.Channel == channel && selector(message) is { } item)
+            if (message.Position < until && selector(message) is { } item)
             {
                 entries.Add(item);
+            }
+            else
+            {
+                message.Buffer?.Release();
             }
 
             if (message.Position.Next >= until)
@@ -143,7 +165,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         }
 
         ct.ThrowIfCancellationRequested();
-        throw MiniMilvusException.Unavailable($"the read of {channel.PChannel} ended before {until}");
+        throw MiniMilvusException.Unavailable($"the read of {channel} ended before {until}");
     }
 
     /// <param name="At">For a delete, its log position. For rows, their segment's DeletesUntil.</param>

@@ -39,6 +39,10 @@ internal sealed class WriteBuffer(
     public long LastRowAt { get; private set; } = now;
     public long Rows { get; private set; }
     public long Bytes => memory.Bytes;
+    /// <summary>The size of the rows, even if they are evicted.</summary>
+    public long RowBytes { get; private set; }
+    /// <summary>The position of the last message with rows. The Flush message may come much later.</summary>
+    public LogPosition LastInsert { get; private set; }
     public bool IsEvicted { get; private set; }
     public bool IsSealed { get; private set; }
     /// <summary>Whether a seal has been requested for the shard since this segment was created.</summary>
@@ -58,7 +62,8 @@ internal sealed class WriteBuffer(
         }
 
         Rows += rows.Count;
-        LastRowAt = at;
+        RowBytes += rows.Bytes;
+        (LastRowAt, LastInsert) = (at, position);
     }
 
     /// <summary>The rows of a sealed buffer that is neither empty nor evicted. They are valid until it is disposed.</summary>

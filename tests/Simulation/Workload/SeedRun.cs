@@ -56,7 +56,7 @@ internal sealed class SeedRun
             "rows below a checkpoint were compared with the catalog", "a late commit of a replaced data node was refused",
             BackupClient.Succeeded,
         ],
-        .. seeds < Many ? [] : (string[])["a query node's shard failed and started over"],
+        .. seeds < Many ? [] : (string[])["a query node's shard failed and started over", "evicted buffers shared a read of the log"],
     ];
 
     private const int OperationsMin = 500;

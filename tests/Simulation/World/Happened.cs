@@ -53,6 +53,7 @@ internal sealed class Happened : IDisposable
         ["ImportBegunAnew"] = ImportBegunAnew,
         ["ImportFailed"] = ImportFailed,
         ["BufferEvicted"] = "a growing buffer was let go and read again",
+        ["BuffersReplayedTogether"] = "evicted buffers shared a read of the log",
     };
 
     private static readonly Dictionary<string, string> s_counters = new(StringComparer.Ordinal)
