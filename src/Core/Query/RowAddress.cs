@@ -16,6 +16,12 @@ internal readonly record struct RowAddress(SegmentId Segment, int Row)
     {
         var segments = ((ScalarColumn<long>)columns.First(c => c.Field == SegmentField)).Values;
         var rows = ((ScalarColumn<long>)columns.First(c => c.Field == RowField)).Values;
-        return [.. Enumerable.Range(0, rows.Length).Select(i => new RowAddress(new SegmentId(segments.Span[i]), (int)rows.Span[i]))];
+        var addresses = new RowAddress[rows.Length];
+        for (var i = 0; i < addresses.Length; i++)
+        {
+            addresses[i] = new RowAddress(new SegmentId(segments.Span[i]), (int)rows.Span[i]);
+        }
+
+        return addresses;
     }
 }

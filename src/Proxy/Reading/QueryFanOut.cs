@@ -93,8 +93,8 @@ internal sealed class QueryFanOut(
     public async ValueTask<ReadCut> FindCutAsync(CollectionRecord collection, Timestamp fresh, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var logs = collection.Channels.Select(c => c.PChannel).Distinct().ToList();
-        var asking = Task.WhenAll(logs.Select(log => GetConfirmedTickAsync(log, fresh, stop.Token)));
+        var logs = LogsOf(collection);
+        var asking = Task.WhenAll(logs.ConvertAll(log => GetConfirmedTickAsync(log, fresh, stop.Token)));
         var reaching = Task.CompletedTask;
         try
         {
@@ -110,9 +110,14 @@ internal sealed class QueryFanOut(
                 }
             }
 
-            var ticks = await asking;
-            var confirmed = collection.Channels.Select(c => KeyValuePair.Create(c, ticks[logs.IndexOf(c.PChannel)]));
-            return new ReadCut(confirmed.Where(c => c.Value < fresh).ToImmutableDictionary());
+            var (ticks, behind) = (await asking, ReadCut.None.Confirmed);
+            foreach (var shard in collection.Channels)
+            {
+                var tick = ticks[logs.IndexOf(shard.PChannel)];
+                behind = tick < fresh ? behind.Add(shard, tick) : behind;
+            }
+
+            return new ReadCut(behind);
         }
         finally
         {
@@ -123,7 +128,7 @@ internal sealed class QueryFanOut(
 
     /// <summary>The highest confirmed tick of the collection's logs. It covers every acknowledged write.</summary>
     public async Task<Timestamp> FindLastTickAsync(CollectionRecord collection, CancellationToken ct) =>
-        (await Task.WhenAll(collection.Channels.Select(c => c.PChannel).Distinct().Select(async log =>
+        (await Task.WhenAll(LogsOf(collection).Select(async log =>
         {
             var tick = await streaming.GetConfirmedTickAsync(log, Timestamp.Zero, ct);
             Remember(log, tick);
@@ -172,6 +177,20 @@ internal sealed class QueryFanOut(
         }
     }
 
+    private static List<PChannel> LogsOf(CollectionRecord collection)
+    {
+        var logs = new List<PChannel>(collection.Channels.Length);
+        foreach (var shard in collection.Channels)
+        {
+            if (!logs.Contains(shard.PChannel))
+            {
+                logs.Add(shard.PChannel);
+            }
+        }
+
+        return logs;
+    }
+
     private bool TryBeginRefresh(PChannel log) => _refreshedAt.TryGetValue(log, out var last)
         ? time.GetElapsedTime(last) >= s_refreshInterval && _refreshedAt.TryUpdate(log, time.GetTimestamp(), last)
         : _refreshedAt.TryAdd(log, time.GetTimestamp());
@@ -196,7 +215,7 @@ internal sealed class QueryFanOut(
         _reached.AddOrUpdate(channel, static (_, now) => now, static (_, known, now) => Timestamp.Later(known, now), reached);
 
     private Task SignalAsync(CollectionRecord collection, Timestamp atLeast, Action<MiniMilvusException>? whenFull, CancellationToken ct) =>
-        Task.WhenAll(collection.Channels.Select(c => c.PChannel).Distinct().Select(channel => SignalAsync(channel, atLeast, whenFull, ct)));
+        Task.WhenAll(LogsOf(collection).ConvertAll(channel => SignalAsync(channel, atLeast, whenFull, ct)));
 
     /// <summary>A signal only speeds up the tick, so errors are just logged. The read reports any real problem.</summary>
     /// <param name="whenFull">Called if the tick cannot come until there is space in the bucket.</param>

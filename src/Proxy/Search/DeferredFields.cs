@@ -31,11 +31,11 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
     public async ValueTask<SearchResult?> TrySearchAsync(ImmutableArray<PreparedSearch> searches,
         Func<ImmutableArray<PreparedSearch>, ValueTask<SearchResult>> rank, Retriever retriever, CancellationToken ct)
     {
-        ImmutableArray<FieldId> early = [.. searches[0].Fields.Except(fields), RowAddress.SegmentField, RowAddress.RowField];
+        ImmutableArray<FieldId> early = [.. searches[0].Fields.RemoveRange(fields), RowAddress.SegmentField, RowAddress.RowField];
         var budget = searches[0].Budget.Copy(); // The results of a failed attempt are not kept.
         try
         {
-            searches = [.. searches.Select(s => s with { Fields = early, Budget = budget })];
+            searches = ImmutableArray.CreateRange(searches, s => s with { Fields = early, Budget = budget });
             return await TryFetchAsync(await rank(searches), searches, retriever, ct);
         }
         catch (MiniMilvusException e) when (e.Reason is ErrorReason.FieldNotFound or ErrorReason.NotRetained)
@@ -66,7 +66,8 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
         {
             Collection = collection.Id,
             Channels = collection.Channels,
-            Partitions = [.. searches.SelectMany(s => s.Partitions.IsEmpty ? [PartitionId.All] : s.Partitions).Distinct()],
+            Partitions = searches.All(s => s.Partitions.IsEmpty) ? []
+                : [.. searches.SelectMany(s => s.Partitions.IsEmpty ? [PartitionId.All] : s.Partitions).Distinct()],
             Addresses = [.. addresses.Distinct()],
             Limit = addresses.Length, // An older node ignores the addresses, and reads this many keys before it fails.
             OutputFields = [collection.Schema.PrimaryKey.Id, RowAddress.SegmentField, RowAddress.RowField, .. fields],
@@ -74,7 +75,12 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
             IsExact = true,
             Cut = searches[0].Cut,
         }, ct);
-        var positions = RowAddress.AllOf(fetched.Columns).Index().ToDictionary(found => found.Item, found => found.Index);
+        var positions = new Dictionary<RowAddress, int>(addresses.Length);
+        foreach (var address in RowAddress.AllOf(fetched.Columns))
+        {
+            positions.Add(address, positions.Count);
+        }
+
         var rows = new int[addresses.Length];
         for (var i = 0; i < rows.Length; i++)
         {
@@ -87,6 +93,6 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
 
         var columns = fetched.Columns[^fields.Length..];
         searches[0].Budget.Charge(columns.Sum(c => rows.Sum(c.EncodedBytesAt))); // Before copying: many queries may share a row.
-        return ranked with { Columns = ranked.Columns.AddRange(columns.Select(c => c.Take(rows))) };
+        return ranked with { Columns = ranked.Columns.AddRange(ImmutableArray.CreateRange(columns, c => c.Take(rows))) };
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
@@ -32,9 +33,10 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
         var scores = ImmutableArray.CreateBuilder<float>();
         var counts = ImmutableArray.CreateBuilder<int>(queries);
         var sign = reranker.PrefersSmall(metrics) ? -1 : 1;
+        var candidates = new Dictionary<PrimaryKey, Candidate>(results.Sum(r => r.Counts[0]));
         for (var query = 0; query < queries; query++)
         {
-            var shares = new Dictionary<PrimaryKey, (double Score, int Count, RowPick Pick)>();
+            candidates.Clear();
             for (var search = 0; search < results.Length; search++)
             {
                 ct.ThrowIfCancellationRequested();
@@ -43,24 +45,27 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
                 {
                     var key = RowBatch.KeyOf(result.Keys, row);
                     var share = sign * reranker.Share(search, ++rank, result.Scores[row], metrics);
-                    shares[key] = shares.TryGetValue(key, out var sum)
-                        ? (reranker.Join(sum.Score, share), sum.Count + 1, sum.Pick)
-                        : (share, 1, new RowPick(search, row));
+                    ref var candidate = ref CollectionsMarshal.GetValueRefOrAddDefault(candidates, key, out _);
+                    candidate ??= new Candidate(key, new RowPick(search, row));
+                    candidate.Score = candidate.Shares++ == 0 ? share : reranker.Join(candidate.Score, share);
                 }
 
                 at[search] += count;
             }
 
-            var ranked = shares
-                .Select(s => (s.Key, Score: reranker.Score(s.Value.Score, s.Value.Count, results[s.Value.Pick.Source], s.Value.Pick.Row),
-                    s.Value.Pick))
-                .OrderByDescending(s => s.Score).ThenBy(s => s.Key).Select(s => (s.Score, s.Pick));
-            var window = (grouping is null
+            var ranked = candidates.Values.ToList();
+            ranked.ForEach(c => c.Score = reranker.Score(c.Score, c.Shares, results[c.Pick.Source], c.Pick.Row));
+            ranked.Sort((a, b) => b.Score.CompareTo(a.Score) is not 0 and var order ? order : a.Key.CompareTo(b.Key));
+            var before = picks.Count;
+            foreach (var candidate in grouping is null
                 ? ranked.Skip(offset).Take(limit)
-                : Grouped(results, ranked).Skip(offset).Take(limit).SelectMany(g => g)).ToList();
-            picks.AddRange(window.Select(w => w.Pick));
-            scores.AddRange(window.Select(w => (float)(sign * w.Score)));
-            counts.Add(window.Count);
+                : Grouped(results, ranked).Skip(offset).Take(limit).SelectMany(g => g))
+            {
+                picks.Add(candidate.Pick);
+                scores.Add((float)(sign * candidate.Score));
+            }
+
+            counts.Add(picks.Count - before);
         }
 
         return ResultReducer.Pick(results, counts.MoveToImmutable(), picks) with { Scores = scores.ToImmutable(), Cost = default };
@@ -75,12 +80,21 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
             : rows.OrderByDescending(r => result.Scores[r]);
     }
 
-    private IEnumerable<List<(double Score, RowPick Pick)>> Grouped(
-        ImmutableArray<SearchResult> results, IEnumerable<(double Score, RowPick Pick)> ranked)
+    private IEnumerable<List<Candidate>> Grouped(ImmutableArray<SearchResult> results, List<Candidate> ranked)
     {
         var values = results.Select(r => grouping!.Key.ColumnOf(r.Columns)).ToArray();
         return ranked.GroupBy(r => grouping!.Key.ValueAt(values[r.Pick.Source], r.Pick.Row))
             .Select(g => g.Take(grouping!.Size).ToList())
             .OrderByDescending(g => _scoreOfGroup(g.Select(r => r.Score)));
+    }
+
+    /// <summary>A key that at least one search found.</summary>
+    /// <param name="pick">Its row in the first of those searches.</param>
+    private sealed class Candidate(PrimaryKey key, RowPick pick)
+    {
+        public PrimaryKey Key => key;
+        public RowPick Pick => pick;
+        public int Shares { get; set; }
+        public double Score { get; set; }
     }
 }

@@ -44,7 +44,7 @@ internal sealed class HybridSearchHandler(
 
         var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
         Retriever.CheckLoaded(collection);
-        var parameters = RequestParams.Of(request.RankParams);
+        var parameters = planner.RankParamsOf(request, collection);
         if (RowOrder.Of(parameters, collection.Schema) is not null)
         {
             throw MiniMilvusException.Invalid(ErrorReason.NotSupported, "order_by_fields is not supported in a hybrid search");
@@ -52,7 +52,8 @@ internal sealed class HybridSearchHandler(
 
         var (limit, offset) = Window(parameters);
         var rounding = SearchPlan.Rounding(parameters);
-        var times = new TimestampOutput(collection, [parameters, .. request.Requests.Select(sub => RequestParams.Of(sub.SearchParams))]);
+        var plans = request.Requests.Select(sub => PlanOf(sub, collection, ct)).ToList();
+        var times = new TimestampOutput(collection, [parameters, .. plans.Select(plan => plan.Parameters)]);
         var budget = new SearchBudget(options);
         budget.ChargeFilters(request.FunctionScore?.CalculateSize() ?? 0);
         var functions = RankFunctions.Of(request.FunctionScore, collection, times.Zone);
@@ -65,7 +66,7 @@ internal sealed class HybridSearchHandler(
             TravelTimestamp = request.TravelTimestamp,
         };
         var searches = request.Requests
-            .Select(sub => Prepare(collection, sub, fields, request.PartitionNames, level, parameters, budget, ct))
+            .Select((sub, i) => Prepare(collection, sub, plans[i], fields, request.PartitionNames, level, parameters, budget, ct))
             .ToImmutableArray();
         var ranking = new HybridRanking(reranker, GroupingOf(parameters, collection, searches), parameters.Text("rank_group_scorer"));
         ranking.Grouping?.CheckWindow(limit + offset, options);
@@ -93,7 +94,7 @@ internal sealed class HybridSearchHandler(
 
         async ValueTask<SearchResult> ReadAsync(ReadAttempt at)
         {
-            ImmutableArray<PreparedSearch> parts = [.. searches.Select(s => s with { Cut = at.Cut })];
+            var parts = ImmutableArray.CreateRange(searches, s => s with { Cut = at.Cut });
             return (deferred is null ? null : await deferred.TrySearchAsync(parts, early => RankAsync(early, at), retriever, ct))
                 ?? await RankAsync(parts, at);
         }
@@ -113,7 +114,7 @@ internal sealed class HybridSearchHandler(
 
             var first = await SearchAsync(parts[0], guarantee, isExact);
             var others = await SearchBudget.RunAllAsync(parts.Skip(1), s => SearchAsync(s, first.Snapshot, isAt: true));
-            return ranking.Rank([first, .. others], [.. parts.Select(s => s.Plan.Metric)], queries, offset, limit, ct);
+            return ranking.Rank([first, .. others], ImmutableArray.CreateRange(parts, s => s.Plan.Metric), queries, offset, limit, ct);
         }
 
         Task<SearchResult> SearchAsync(PreparedSearch s, Timestamp at, bool isAt) =>
@@ -122,13 +123,18 @@ internal sealed class HybridSearchHandler(
             : searcher.SearchAsync(s, at, isAt, ct).AsTask();
     }
 
-    private PreparedSearch Prepare(
-        CollectionRecord collection, SearchRequest sub, ImmutableArray<FieldId> fields, RepeatedField<string> partitionsOfAll,
-        ConsistencyRequest level, RequestParams rankParams, SearchBudget budget, CancellationToken ct)
+    private SearchPlan PlanOf(SearchRequest sub, CollectionRecord collection, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
         SearchHandler.CheckSupported(sub, isPart: true);
-        var plan = planner.PlanOf(sub, collection, isPart: true);
+        return planner.PlanOf(sub, collection, isPart: true);
+    }
+
+    private PreparedSearch Prepare(CollectionRecord collection, SearchRequest sub, SearchPlan plan, ImmutableArray<FieldId> fields,
+        RepeatedField<string> partitionsOfAll, ConsistencyRequest level, RequestParams rankParams, SearchBudget budget,
+        CancellationToken ct)
+    {
+        ct.ThrowIfCancellationRequested();
         var zone = TimeZones.Of(collection, plan.Parameters, rankParams);
         budget.ChargeFilters(sub.Dsl.Length + sub.ExprTemplateValues.Values.Sum(v => (long)v.CalculateSize()));
         var filter = planner.FilterOf(sub, collection, zone);
@@ -143,8 +149,8 @@ internal sealed class HybridSearchHandler(
     private static Grouping? GroupingOf(RequestParams parameters, CollectionRecord collection, ImmutableArray<PreparedSearch> searches)
     {
         var asked = Grouping.Of(parameters, collection.Schema);
-        var ofParts = searches.Select(s => s.Plan.Grouping).Distinct().ToList();
-        return ofParts is [var same] && (same is null || asked is null || same == asked)
+        var same = searches[0].Plan.Grouping;
+        return searches.All(s => s.Plan.Grouping == same) && (same is null || asked is null || same == asked)
             ? asked ?? same
             : throw MiniMilvusException.Invalid(
                 "hybrid search: expected one group_by_field, group_size and strict_group_size for all searches, found different ones");

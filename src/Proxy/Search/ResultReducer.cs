@@ -63,7 +63,7 @@ internal static class ResultReducer
     /// <param name="counts">The number of selected rows for each query.</param>
     public static SearchResult Pick(ImmutableArray<SearchResult> results, ImmutableArray<int> counts, IReadOnlyList<RowPick> picks) => new(
         counts,
-        ResultColumnGather.Pick([.. results.Select(r => r.Keys)], picks),
+        ResultColumnGather.Pick(ImmutableArray.CreateRange(results, r => r.Keys), picks),
         [.. picks.Select(p => results[p.Source].Scores[p.Row])],
         Columns(results, picks),
         results.Aggregate(Timestamp.Max, (earliest, r) => r.Snapshot < earliest ? r.Snapshot : earliest),
@@ -98,9 +98,8 @@ internal static class ResultReducer
 
     /// <summary>Gathers the output columns of the selected rows.</summary>
     public static ImmutableArray<Column> Columns(ImmutableArray<SearchResult> results, IReadOnlyList<RowPick> picks) =>
-        [
-            .. results[0].Columns.Select(
-                c => ResultColumnGather.Pick([.. results.Select(r => r.Columns.First(other => other.Field == c.Field))], picks))];
+        ImmutableArray.CreateRange(results[0].Columns, column => ResultColumnGather.Pick(
+            ImmutableArray.CreateRange(results, r => r.Columns.First(other => other.Field == column.Field)), picks));
 
     /// <summary>Whether <paramref name="a"/> ranks above <paramref name="b"/>: a smaller distance or a larger similarity.</summary>
     public static bool IsBetter(float a, float b, MetricType metric) => metric.IsDistance() ? a < b : a > b;

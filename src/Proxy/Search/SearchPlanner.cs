@@ -6,6 +6,7 @@ using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Storage.Catalog;
 using NodaTime;
+using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
 namespace MiniMilvus.Proxy.Search;
 
@@ -16,22 +17,15 @@ namespace MiniMilvus.Proxy.Search;
 internal sealed class SearchPlanner(ProxyOptions options)
 {
     private readonly PlanCache<SearchPlan> _plans = new(), _partPlans = new();
+    private readonly PlanCache<RequestParams> _rankParams = new();
     private readonly PlanCache<SearchFilter> _filters = new();
     private readonly PlanCache<OutputFields> _outputs = new();
 
     /// <param name="isPart">Whether the request is part of a hybrid search.</param>
-    public SearchPlan PlanOf(SearchRequest request, CollectionRecord collection, bool isPart)
-    {
-        var pairs = request.SearchParams;
-        var key = new string[2 * pairs.Count];
-        for (var i = 0; i < pairs.Count; i++)
+    public SearchPlan PlanOf(SearchRequest request, CollectionRecord collection, bool isPart) =>
+        (isPart ? _partPlans : _plans).GetOrParse(collection, KeyOf(request.SearchParams), () =>
         {
-            (key[2 * i], key[(2 * i) + 1]) = (pairs[i].Key, pairs[i].Value);
-        }
-
-        return (isPart ? _partPlans : _plans).GetOrParse(collection, key, () =>
-        {
-            var parameters = RequestParams.Of(pairs);
+            var parameters = RequestParams.Of(request.SearchParams);
             if (!isPart)
             {
                 Catalog.RequireSame(collection, parameters);
@@ -39,7 +33,9 @@ internal sealed class SearchPlanner(ProxyOptions options)
 
             return SearchPlan.Of(parameters, collection, options, isPart);
         });
-    }
+
+    public RequestParams RankParamsOf(HybridSearchRequest request, CollectionRecord collection) =>
+        _rankParams.GetOrParse(collection, KeyOf(request.RankParams), () => RequestParams.Of(request.RankParams));
 
     /// <summary>A filter with template values is not cached, because the parser folds the values into the tree.</summary>
     public SearchFilter FilterOf(SearchRequest request, CollectionRecord collection, DateTimeZone zone)
@@ -57,4 +53,15 @@ internal sealed class SearchPlanner(ProxyOptions options)
     public OutputFields OutputOf(RepeatedField<string> names, CollectionRecord collection) => names.Count == 0
         ? OutputFields.None
         : _outputs.GetOrParse(collection, [.. names], () => OutputFields.Of(names, collection.Schema, withKey: false));
+
+    private static string[] KeyOf(RepeatedField<KeyValuePair> pairs)
+    {
+        var key = new string[2 * pairs.Count];
+        for (var i = 0; i < pairs.Count; i++)
+        {
+            (key[2 * i], key[(2 * i) + 1]) = (pairs[i].Key, pairs[i].Value);
+        }
+
+        return key;
+    }
 }

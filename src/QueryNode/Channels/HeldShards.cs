@@ -16,7 +16,7 @@ internal sealed class HeldShards(ShardRunners runners, TimeSpan loadWait, TimePr
     {
         var wanted = channels.IsDefaultOrEmpty ? record.Channels : channels;
         var (shards, began) = (ImmutableArray.CreateBuilder<LoadedShard>(wanted.Length), time.GetTimestamp());
-        foreach (var (channel, runner) in wanted.Select(channel => (channel, Hold(channel))).ToArray()) // They all open at once.
+        foreach (var (channel, runner) in ImmutableArray.CreateRange(wanted, c => (c, Hold(c)))) // They all open at once.
         {
             shards.Add(runner?.Ready ?? await WaitUntilReadyAsync(record, channel, began, ct));
         }

@@ -16,8 +16,15 @@ internal static class AddressedRows
             sizes[part.Stored.Id] = part.Stored.Record.Rows;
         }
 
-        var rows = request.Addresses.Where(a => a.Row >= 0 && a.Row < sizes.GetValueOrDefault(a.Segment))
-            .Select(a => new FoundRow(a.Segment, a.Row, Key: default, Tick: default)).ToList();
+        var rows = new List<FoundRow>(request.Addresses.Length);
+        foreach (var (segment, row) in request.Addresses)
+        {
+            if (row >= 0 && row < sizes.GetValueOrDefault(segment))
+            {
+                rows.Add(new FoundRow(segment, row, Key: default, Tick: default));
+            }
+        }
+
         var (runOf, key) = (await segments.FetchAsync(rows, ct), view.Schema.PrimaryKey.Id);
         for (var i = 0; i < rows.Count; i++)
         {

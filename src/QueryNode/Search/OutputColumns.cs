@@ -29,15 +29,10 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     private const int HitMemoryFactor = 2;
 
     private readonly FieldSchema _key = view.Schema.PrimaryKey;
-    private readonly long _fixedBytes = fields.IsEmpty ? HitBytes
-        : HitBytes + fields.Sum(f => view.Schema.Find(f) is { Type: DataType.FloatVector } v ? sizeof(float) * v.Dim : 0);
+    private readonly long _fixedBytes = fields.Aggregate((long)HitBytes,
+        (sum, f) => sum + (view.Schema.Find(f) is { Type: DataType.FloatVector } vector ? sizeof(float) * vector.Dim : 0));
 
-    private readonly (FieldId Field, long DefaultBytes)[] _variableFields = fields.IsEmpty ? [] :
-    [
-        .. fields.Select(f => view.Schema.Find(f)).OfType<FieldSchema>()
-            .Where(f => f.Type is DataType.VarChar or DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector)
-            .Select(f => (f.Id, f.DefaultValueJson is null ? 0 : ColumnTypes.Of(f).NewDefault(f, 1).EncodedBytesAt(0))),
-    ];
+    private readonly List<(FieldId Field, long DefaultBytes)> _variableFields = VariableFieldsOf(fields, view.Schema);
 
     public static long Check(long rows, long bytes, int bytesMax = QueryNodeOptions.MessageBytesMax) => bytes <= bytesMax
         ? bytes
@@ -52,11 +47,11 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     public ValueTask ReserveHitsAsync(long hits, CancellationToken ct) => hits * HitBytes <= MessageRoom.SmallBytes
         ? default
         : node.Messages.EnterAsync(
-            HitMemoryFactor * Math.Min(_variableFields.Length > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax), ct);
+            HitMemoryFactor * Math.Min(_variableFields.Count > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax), ct);
 
     public Column KeysOf(List<FoundRow> rows) => _key.Type == DataType.Int64
-        ? new ScalarColumn<long>(_key.Id, DataType.Int64, rows.Select(r => r.Key.Number).ToArray())
-        : new StringColumn(_key.Id, rows.Select(r => r.Key.Text!).ToArray());
+        ? new ScalarColumn<long>(_key.Id, DataType.Int64, ValuesOf(rows, r => r.Key.Number))
+        : new StringColumn(_key.Id, ValuesOf(rows, r => r.Key.Text!));
 
     /// <param name="pageBytes">If positive, the rows are truncated once they reach this size, without splitting the rows of a key.</param>
     public async ValueTask<ImmutableArray<Column>> ReadAsync(List<FoundRow> rows, long pageBytes, CancellationToken ct)
@@ -82,7 +77,32 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
             : await view.RunAsync(node.Pool, isShort: false, Gather, ct);
 
         long Measure() => Truncate(rows, pageBytes > 0 ? pageBytes : long.MaxValue, row => BytesOf(row, runOf));
-        ImmutableArray<Column> Gather() => [.. fields.Select(field => ColumnOf(field, rows, runOf))];
+        ImmutableArray<Column> Gather() => ImmutableArray.CreateRange(fields, field => ColumnOf(field, rows, runOf));
+    }
+
+    private static List<(FieldId, long)> VariableFieldsOf(ImmutableArray<FieldId> fields, CollectionSchema schema)
+    {
+        var found = new List<(FieldId, long)>();
+        foreach (var id in fields)
+        {
+            if (schema.Find(id) is { Type: DataType.VarChar or DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector } field)
+            {
+                found.Add((id, field.DefaultValueJson is null ? 0 : ColumnTypes.Of(field).NewDefault(field, 1).EncodedBytesAt(0)));
+            }
+        }
+
+        return found;
+    }
+
+    private static T[] ValuesOf<T>(List<FoundRow> rows, Func<FoundRow, T> valueOf)
+    {
+        var values = new T[rows.Count];
+        for (var i = 0; i < values.Length; i++)
+        {
+            values[i] = valueOf(rows[i]);
+        }
+
+        return values;
     }
 
     /// <returns>The size of the rows that remain.</returns>
@@ -100,7 +120,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
 
     private long BytesOf(FoundRow row, Func<FoundRow, RowRun> runOf)
     {
-        var (bytes, run) = (_fixedBytes, _variableFields.Length > 0 ? runOf(row) : default);
+        var (bytes, run) = (_fixedBytes, _variableFields.Count > 0 ? runOf(row) : default);
         foreach (var (field, defaultBytes) in _variableFields)
         {
             bytes += field == _key.Id ? sizeof(int) + Encoding.UTF8.GetByteCount(row.Key.Text!)
@@ -126,7 +146,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
 
         if (SystemValueOf(id) is { } valueOf)
         {
-            return new ScalarColumn<long>(id, DataType.Int64, rows.Select(valueOf).ToArray());
+            return new ScalarColumn<long>(id, DataType.Int64, ValuesOf(rows, valueOf));
         }
 
         var field = view.Schema.Find(id) ?? throw MiniMilvusException.Invalid(

@@ -97,10 +97,16 @@ internal sealed class SearchJobs(
     /// <summary>Lays out the hits of all queries in parallel arrays. The result still lacks its output fields.</summary>
     private (List<FoundRow> Rows, SearchResult Result) Flatten(HitCollector hits)
     {
-        ImmutableArray<int> counts = [.. Enumerable.Range(0, request.QueryCount).Select(query => hits[query].Count)];
-        var rows = new List<FoundRow>(counts.Sum());
-        var (scores, elements) = (new List<float>(rows.Capacity), request.Options.IsByElement ? new List<int>() : null);
-        for (var query = 0; query < counts.Length; query++)
+        var (counts, total) = (ImmutableArray.CreateBuilder<int>(request.QueryCount), 0);
+        for (var query = 0; query < request.QueryCount; query++)
+        {
+            counts.Add(hits[query].Count);
+            total += counts[query];
+        }
+
+        var rows = new List<FoundRow>(total);
+        var (scores, elements) = (ImmutableArray.CreateBuilder<float>(total), request.Options.IsByElement ? new List<int>() : null);
+        for (var query = 0; query < counts.Count; query++)
         {
             foreach (var hit in hits[query])
             {
@@ -110,7 +116,8 @@ internal sealed class SearchJobs(
             }
         }
 
-        return (rows, new SearchResult(counts, _output.KeysOf(rows), [.. scores], [], view.Earliest, hits.Cost)
+        return (rows, new SearchResult(
+            counts.MoveToImmutable(), _output.KeysOf(rows), scores.MoveToImmutable(), [], view.Earliest, hits.Cost)
         {
             Elements = elements is null ? [] : [.. elements],
         });

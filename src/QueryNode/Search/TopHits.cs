@@ -25,8 +25,10 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
     /// </summary>
     private const int RefreshDivisor = 16;
 
-    /// <summary>Up to this many hits are allocated at once, and checked for duplicates without a hash set.</summary>
-    private const int FewHits = 16;
+    /// <summary>Up to this k, each hit is checked for a duplicate on arrival, which needs no buffer and no hash set.</summary>
+    private const int FewHits = 64;
+
+    private const int InitialHits = 32;
 
     /// <summary>Up to this many hits are kept in order as they arrive, which costs less than sorting at each refresh.</summary>
     private const int InsertionSortHitsMax = 128;
@@ -67,6 +69,13 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
             return;
         }
 
+        hit = hit with { Score = Rounded(hit.Score) };
+        if (_k <= FewHits)
+        {
+            InsertDistinct(hit);
+            return;
+        }
+
         var position = _hits.Count;
         while (_isSorted && position > 0 && Compare(_hits[position - 1], hit) > 0)
         {
@@ -74,8 +83,7 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
             position--;
         }
 
-        _hits.EnsureCapacity(Math.Min(_k, FewHits));
-        _hits.Insert(position, hit with { Score = Rounded(hit.Score) });
+        _hits.Insert(position, hit);
 
         // An index offers its hits best first, so the first k set a threshold that rejects the rest.
         if ((Count == 0 && _hits.Count == _k) || _hits.Count >= (2L * _k) + SpareHits)
@@ -130,34 +138,61 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
         return order != 0 ? order : a.Element.CompareTo(b.Element);
     }
 
+    /// <summary>Inserts the hit in order. It displaces a worse hit of the same key and element, or else the k-th hit.</summary>
+    private void InsertDistinct(in Hit hit)
+    {
+        var position = IndexOfDuplicate(hit) ?? Math.Min(_hits.Count, _k - 1);
+        if (position == _hits.Count)
+        {
+            _hits.EnsureCapacity(Math.Min(_k, InitialHits));
+            _hits.Add(hit);
+        }
+        else if (Compare(_hits[position], hit) <= 0)
+        {
+            return;
+        }
+
+        var hits = CollectionsMarshal.AsSpan(_hits);
+        var freed = position;
+        while (position > 0 && Compare(hits[position - 1], hit) > 0)
+        {
+            position--;
+        }
+
+        hits[position..freed].CopyTo(hits[(position + 1)..]);
+        hits[position] = hit;
+        (Count, Threshold) = (hits.Length, hits.Length == _k ? hits[^1].Score : Threshold);
+    }
+
+    private int? IndexOfDuplicate(in Hit hit)
+    {
+        var hits = CollectionsMarshal.AsSpan(_hits);
+        for (var i = 0; i < hits.Length; i++)
+        {
+            if (hits[i].Row.Key == hit.Row.Key && hits[i].Element == hit.Element)
+            {
+                return i;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Keeps the first k hits that differ in key or element.</summary>
     private void KeepDistinct()
     {
         var hits = CollectionsMarshal.AsSpan(_hits);
         var (kept, keptMax) = (0, Math.Min(hits.Length, _k));
-        var seen = keptMax > FewHits ? new HashSet<(PrimaryKey, int)>(keptMax) : null;
+        var seen = new HashSet<(PrimaryKey, int)>(keptMax);
         for (var i = 0; i < hits.Length && kept < keptMax; i++)
         {
-            if (seen?.Add((hits[i].Row.Key, hits[i].Element)) ?? IsNew(hits[i], hits[..kept]))
+            if (seen.Add((hits[i].Row.Key, hits[i].Element)))
             {
                 hits[kept++] = hits[i];
             }
         }
 
         _hits.RemoveRange(kept, hits.Length - kept);
-    }
-
-    private static bool IsNew(in Hit hit, ReadOnlySpan<Hit> kept)
-    {
-        foreach (ref readonly var other in kept)
-        {
-            if (other.Row.Key == hit.Row.Key && other.Element == hit.Element)
-            {
-                return false;
-            }
-        }
-
-        return true;
     }
 
     private int Compare(float a, float b) => _isDistance ? a.CompareTo(b) : Rounded(b).CompareTo(Rounded(a));
