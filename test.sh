@@ -3,7 +3,7 @@
 #   ./test.sh [OPTION…] [SUITE…]
 #   SUITE          only this row of tests/suites.txt, such as Proxy.Tests or just Proxy; with --long also one slice, such as EndToEnd:3
 #   --quick        only `dotnet test`, or the named suites without their slow tests
-#   --long         add the long tests, all mutations, Arm and new seeds, in slices of at most 30 minutes; run it again to resume
+#   --long         add the long tests, all mutations, Arm, the native server and new seeds, in slices; run it again to resume
 #   --list         print the suites or slices instead of running them
 #   --install      install missing tools, which CONTRIBUTING.md lists
 #   --require-all  fail if a test is skipped because a tool is missing
@@ -22,6 +22,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 table() { awk -v suite="$1" -v column="$2" '/^[A-Z]/ && (suite == "" || $1 == suite) {print $column}' tests/suites.txt; }
 is_script() { [[ $1 =~ ^(Arm|Mutations|Spec)(:|$) ]]; }
+project_of() { [ "$1" = Native ] && echo EndToEnd || echo "$1"; }
 usage_error() { echo "test.sh: $*" >&2; exit 2; }
 quick='' long='' only_list='' named='' install='' require_all='' analyzers=false server='' mutations='' arm='' containers=''
 for argument in "$@"; do
@@ -59,6 +60,7 @@ for name in $(table '' 1); do
   case "$name" in
     Mutations) asked=$mutations usual=$long ;;
     Arm) asked=$arm usual=$long ;;
+    Native) asked='' usual=$long ;;
     *) asked='' usual=1 ;;
   esac
   for job in $([ -z "$long" ] && echo "$name" || seq -f "$name:%g" "$(table "$name" 3)"); do
@@ -195,8 +197,13 @@ remainder() { # Prints the negation of a suite's first-tier filter, if this run 
 
 run_job() { # a suite, a slice or dotnet-test
   local TIMEFORMAT="$1 %0R %0U %0S" name=${1%:*} folder=$results/${1/:/-} run='nice -n 5' seconds=2700 hang=10min
-  local filter=$(remainder "$name") settings=tests/$name/test.runsettings
+  local filter=$(remainder "$name") project=$(project_of "$name")
+  local settings=tests/$project/test.runsettings
   [ -z "$quick" ] || filter='Speed!=Slow'
+  if [ "$name" = Native ]; then
+    export MINIMILVUS_NATIVE=$results/Native-server/minimilvus
+    filter+="${filter:+&}FullyQualifiedName!~PackageTests&FullyQualifiedName!~WineTests" # They build their own programs.
+  fi
   [ -f "$settings" ] || settings=tests/test.runsettings
   # Except for slices, the limits only end what hangs.
   if is_script "$name" || [ "${MINIMILVUS_LONG:-}" = 1 ]; then seconds=28800 hang=90min; fi
@@ -211,7 +218,8 @@ run_job() { # a suite, a slice or dotnet-test
     Arm) $run env -u MINIMILVUS_LONG tests/Arm/run.sh $prebuilt $([ "$arm" = ci ] && echo KernelTests QuantizedKernelTests) ;;
     Mutations) $run env -u MINIMILVUS_LONG tests/Mutations/run.sh $prebuilt $([ "$mutations" = ci ] && echo --ci) ;;
     Spec) $run spec/check.sh ;;
-    *) $run dotnet test "tests/$name/bin/Release/net10.0/MiniMilvus.$name.dll" -s "$settings" ${filter:+--filter "$filter"} "${reports[@]}" ;;
+    *) $run dotnet test "tests/$project/bin/Release/net10.0/MiniMilvus.$project.dll" -s "$settings" \
+      ${filter:+--filter "$filter"} "${reports[@]}" ;;
   esac > "$folder.out" 2>&1
 }
 
@@ -256,8 +264,8 @@ fi
 find_sdk
 if [[ -n $install && -z $quick ]]; then .ci/install tools $long $([[ $jobs = *Arm* ]] && echo arm); fi > "$results/setup.log" 2>&1 &
 
-solution=MiniMilvus.sln prebuilt='' projects=$(for job in $jobs; do is_script "$job" || echo "${job%:*}"; done | uniq)
-if [[ -n $named && ! (-n $long && $jobs =~ EndToEnd|Mutations) ]]; then # The long end-to-end tests run samples and other suites.
+solution=MiniMilvus.sln prebuilt='' projects=$(for job in $jobs; do is_script "$job" || project_of "${job%:*}"; done | uniq)
+if [[ -n $named && ! (-n $long && $jobs =~ EndToEnd|Native|Mutations) ]]; then # The long end-to-end tests run samples and other suites.
   solution=$selection
   printf '{"solution":{"path":"../MiniMilvus.sln","projects":[%s]}}\n' \
     "$(for name in ${projects:-Support}; do printf '"tests\\\\%s\\\\%s.csproj"\n' "$name" "$name"; done | paste -sd, -)" > "$selection"
@@ -270,10 +278,10 @@ fi
 wait
 cat "$results/setup.log"
 [ "$failed" = 0 ] || finish
-if [ -n "$server" ]; then
-  build "$server server" publish src/Host -p:$server=true -p:BuildProjectReferences=false -o "$results/server" || finish
-  export MINIMILVUS_NATIVE=$results/server/minimilvus
-fi
+for kind in $(printf '%s\n' $server $([[ $jobs != *Native* ]] || echo Native) | uniq); do
+  build "$kind server" publish src/Host -p:$kind=true -p:BuildProjectReferences=false -o "$results/$kind-server" || finish
+done
+[ -z "$server" ] || export MINIMILVUS_NATIVE=$results/$server-server/minimilvus
 # Without the native launcher: its pack for a foreign platform is a download that not every feed has.
 [ -n "$named$quick" ] || for rid in win-x64 osx-arm64; do
   build "Cross-build for $rid" build src/Host --no-dependencies -m:1 -p:ServerRuntime=$rid -p:SelfContained=false -p:UseAppHost=false

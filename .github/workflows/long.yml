@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v4
       - id: list
         shell: bash
-        run: ./test.sh --long --list | jq -Rnr '"runs=\(["--long " + inputs, "--native EndToEnd"])"' >> "$GITHUB_OUTPUT"
+        run: ./test.sh --long --list | jq -Rnr '"runs=\(["--long " + inputs])"' >> "$GITHUB_OUTPUT"
 
   test:
     needs: list

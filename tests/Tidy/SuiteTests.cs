@@ -8,7 +8,7 @@ public sealed class SuiteTests
     [Fact]
     public void Every_test_project_and_script_has_one_row() => Assert.Equal(
         Repository.Files("tests", ".csproj").Where(project => Repository.Read(project).Contains("Microsoft.NET.Test.Sdk"))
-            .Select(project => project.Split('/')[1]).Concat(["Arm", "Mutations", "Spec"]).Order(),
+            .Select(project => project.Split('/')[1]).Concat(["Arm", "Mutations", "Native", "Spec"]).Order(),
         s_rows.Select(row => row.Split(' ')[0]).Order());
 
     [Fact]
