@@ -7,6 +7,7 @@ COPY LICENSE THIRD-PARTY-NOTICES.md ./
 COPY src ./src
 # Composite or Native (docs/operating/running.md).
 ARG BUILD=Composite
+RUN case "$BUILD" in Composite | Native) ;; *) echo "BUILD: expected Composite or Native, found '$BUILD'" >&2; exit 2 ;; esac
 RUN dotnet publish src/Host -c Release -o /app -p:$BUILD=true
 
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0

@@ -3,6 +3,11 @@
 # Neither requires a login, so all ports are published on loopback only.
 version: "3.7"
 
+x-build: &build
+  context: .
+  args:
+    BUILD: ${MINIMILVUS_BUILD:-Composite} # or Native (docs/operating/running.md)
+
 x-cluster: &cluster
   profiles: [cluster]
   networks: [cluster]
@@ -26,7 +31,7 @@ x-settings: &settings
 
 x-node: &node
   <<: *cluster
-  build: .
+  build: { <<: *build }
   init: true
   stop_grace_period: 330s
   environment: &node-settings
@@ -67,7 +72,7 @@ x-proxy: &proxy
 
 services:
   minimilvus:
-    build: .
+    build: { <<: *build }
     image: minimilvus:local
     init: true
     ports:

@@ -5,7 +5,7 @@
 #   packages   the libraries and both tools
 #   server     the self-contained server for this platform
 #   native     the native server for this platform
-#   image      the container image for this platform; needs Docker
+#   image      the container image for this platform; needs Docker. With MINIMILVUS_BUILD=Native, that of the native server
 #   chart      the Helm chart; needs Helm
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
@@ -31,9 +31,11 @@ case "${1:-}" in
   server) publish minimilvus -p:Composite=true "${@:2}" ;;
   native) publish minimilvus-native -p:Native=true "${@:2}" ;;
   image)
-    docker build --tag "minimilvus:$version" --label "org.opencontainers.image.version=$version" "${@:2}" .
-    platform=$(docker image inspect --format '{{.Os}}-{{.Architecture}}' "minimilvus:$version")
-    docker save "minimilvus:$version" | gzip > "$out/minimilvus-image-$version-$platform.tar.gz" ;;
+    build=${MINIMILVUS_BUILD:-Composite}
+    [ "$build" = Native ] && name=minimilvus-native || name=minimilvus
+    docker build --tag "$name:$version" --label "org.opencontainers.image.version=$version" --build-arg "BUILD=$build" "${@:2}" .
+    platform=$(docker image inspect --format '{{.Os}}-{{.Architecture}}' "$name:$version")
+    docker save "$name:$version" | gzip > "$out/$name-image-$version-$platform.tar.gz" ;;
   chart) helm package deploy/helm/minimilvus --destination "$out" "${@:2}" ;;
   *) sed -n '2,9s/^# //p' release.sh >&2; exit 2 ;;
 esac

@@ -1,6 +1,7 @@
 # See docs/operating/cluster.md. Unknown keys are rejected by values.schema.json.
 
 # No image is published. Build the repository's Dockerfile and push it to a registry that your nodes can reach.
+# With --build-arg BUILD=Native, it contains the native server (docs/operating/running.md).
 image: minimilvus:local
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []

@@ -103,7 +103,7 @@ public sealed class ComposeTests
 
     private sealed record DeclaredService : Service
     {
-        public string? Build { get; init; }
+        public object? Build { get; init; }
         public string? Image { get; init; }
         public string[] Ports { get; init; } = [];
         public string[] Volumes { get; init; } = [];
