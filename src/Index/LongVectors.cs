@@ -21,8 +21,14 @@ internal static class LongVectors
     public static unsafe bool Surround(int node, in QuantizedRecords records)
     {
         int hubs = 0;
+        records.Verifier?.VerifyLinks(node);
         foreach (int other in new ReadOnlySpan<int>(records.Links(node), records.Slots))
-            hubs += (uint)other < (uint)records.Rows && IsHub(*records.Metadata(other), *records.Metadata(node)) ? 1 : 0;
+        {
+            if ((uint)other >= (uint)records.Rows) continue;
+            records.Verifier?.VerifyCode(other);
+            hubs += IsHub(*records.Metadata(other), *records.Metadata(node)) ? 1 : 0;
+        }
+
         return hubs >= HubsMin;
     }
 

@@ -71,6 +71,15 @@ internal static partial class Log
     [LoggerMessage(6016, LogLevel.Warning, "segment {Segment}: the saved graph is unusable; rebuilding it: {Problem}")]
     public static partial void SavedGraphNotUsed(ILogger logger, SegmentId segment, string problem);
 
+    [LoggerMessage(6040, LogLevel.Debug, "{Path}: opened with its block table; blocks are verified at their first use")]
+    public static partial void IndexOpenedUnverified(ILogger logger, string path);
+
+    [LoggerMessage(6041, LogLevel.Warning, "{Path}: the block table is unusable or does not match; verifying the whole file: {Problem}")]
+    public static partial void BlockTableNotUsed(ILogger logger, string path, string problem);
+
+    [LoggerMessage(6042, LogLevel.Warning, "{Path}: block table not saved; the next load will verify the whole file again: {Problem}")]
+    public static partial void BlockTableNotSaved(ILogger logger, string path, string problem);
+
     [LoggerMessage(6030, LogLevel.Warning, "collection {Collection}: measuring the recall of a sampled query failed")]
     public static partial void RecallNotMeasured(ILogger logger, Exception failure, CollectionId collection);
 

@@ -3,6 +3,7 @@ using System.ComponentModel.DataAnnotations;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Hnsw;
+using MiniMilvus.Segments;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.QueryNode;
@@ -109,6 +110,9 @@ public sealed record QueryNodeOptions
 
     /// <summary>The number of files that resident segments may map. Cold reads and compactions need the rest.</summary>
     internal int MappingsMax { get; init; } = MappedPages.CountMax / 4 * 3;
+
+    /// <summary>A smaller index file is always verified whole.</summary>
+    internal long DeferredBytesMin { get; init; } = MappedColumn.DeferredBytesMin;
 
     /// <summary>The number of a shard's sealed segments that are loaded concurrently.</summary>
     [Range(1, int.MaxValue)]

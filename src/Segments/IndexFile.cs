@@ -34,7 +34,7 @@ public static class IndexFile
     public static ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> file, long indexId, string name, IndexedColumn? of = null) =>
         Decode(file, indexId, name, of, checksum: null);
 
-    private static ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> file, long indexId, string name, IndexedColumn? of, uint? checksum)
+    internal static ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> file, long indexId, string name, IndexedColumn? of, uint? checksum)
     {
         var content = SealedFile.Open(file, Magic, FormatVersion, indexId, name, checksum: checksum);
         var header = file.Span;

@@ -10,7 +10,7 @@ namespace MiniMilvus.Segments;
 internal sealed record MappedColumn(Column ForScans, Column ForPointReads, FileView View)
 {
     /// <summary>A smaller file is verified when it is opened, which takes about as long as a few page faults.</summary>
-    private const int DeferredBytesMin = 4 << 20;
+    public const int DeferredBytesMin = 4 << 20;
 
     private const int DimAt = ColumnFile.HeaderBytes + 16;
 

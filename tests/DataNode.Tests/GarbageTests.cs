@@ -37,6 +37,7 @@ public sealed class GarbageTests
             $"segments/10/1/{segment}/100-7.col", $"segments/10/1/{segment}/manifest-7.json", $"segments/10/1/{segment}/index/500-8.idx",
             $"segments/10/1/{growing}/100-5.col", $"deletes/10/{shard.Name}/9.del", $"segments/10/1/{segment}/index/500-8.idx.cold",
             $"segments/10/1/{segment}/102.graph", "segments/10/77/78/102.graph", // has its index; of a dropped partition
+            $"segments/10/1/{segment}/index/500-8.idx.blocks",
         ];
         string[] others =
         [
@@ -46,7 +47,7 @@ public sealed class GarbageTests
             $"segments/10/1/{segment}/100-999999999.col", // of an attempt that is yet to come
             $"segments/10/1/{segment}/note.txt", $"segments/10/1/{growing}/102.graph",
             ObjectPaths.ColdIndexOf(kept.Single(ObjectPaths.IsIndexFile)), $"segments/10/1/{segment}/index/500-999999999.idx.cold",
-            "deletes/10/p9_10v0/9.del", "segments/11/1/1/100-3.col",
+            "deletes/10/p9_10v0/9.del", "segments/11/1/1/100-3.col", kept.Single(ObjectPaths.IsIndexFile) + ".blocks",
         ];
         foreach (var key in garbage.Concat(others))
         {

@@ -35,7 +35,7 @@ public sealed class DeleteCostTests
 
         var deletes = count * RowsPerSegment / RowsPerDelete;
         Assert.Equal(deletes, segments.Sum(s => s.Deletes.Count));
-        Assert.InRange(segments.Sum(s => s.Keys.Searches), deletes, kind == "rising numbers" ? deletes : 2 * deletes);
+        Assert.InRange(segments.Sum(s => s.Keys.Sorted.Searches), deletes, kind == "rising numbers" ? deletes : 2 * deletes);
     }
 
     private static Column Keys(string kind, long[] numbers) => kind == "texts"

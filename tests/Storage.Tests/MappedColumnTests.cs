@@ -102,7 +102,7 @@ public sealed class MappedColumnTests : IDisposable
         RandomAccess.Write(file, [(byte)(one[0] ^ 1)], at);
     }
 
-    private sealed class Populate : ITestCondition
+    internal sealed class Populate : ITestCondition
     {
         public static string? SkipReason => MappedPages.CanPopulate ? null : "needs Linux 5.14";
     }

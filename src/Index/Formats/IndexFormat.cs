@@ -42,7 +42,11 @@ public sealed class IndexFormat
 
     public static readonly IndexFormat Text = new(IndexBuild.TextAsync, OpenedIndex.OfText, TuningOptions.None);
 
-    private IndexFormat(Builder build, Opener open, TuningOptions options) => (BuildAsync, Open, Options) = (build, open, options);
+    private IndexFormat(Builder build, UnverifiedOpener open, TuningOptions options)
+    {
+        (BuildAsync, OpenUnverified, Options) = (build, open, options);
+        Open = (content, rows, vectors) => open(content, rows, vectors, file: null);
+    }
 
     /// <summary>Builds the content of an index file. The column is no longer read once the task completes.</summary>
     public delegate Task<BuiltIndex> Builder(IndexBuild build, CancellationToken ct);
@@ -53,9 +57,14 @@ public sealed class IndexFormat
     /// <exception cref="InvalidDataException">The content is not a valid index of these rows.</exception>
     public delegate OpenedIndex Opener(ReadOnlyMemory<byte> content, int rows, VectorSource? vectors);
 
+    internal delegate OpenedIndex UnverifiedOpener(ReadOnlyMemory<byte> content, int rows, VectorSource? vectors, UnverifiedIndex? file);
+
     public Builder BuildAsync { get; }
 
     public Opener Open { get; }
+
+    /// <summary>Reads little more than the headers. Searches then verify the parts that they use.</summary>
+    internal UnverifiedOpener OpenUnverified { get; }
 
     public TuningOptions Options { get; }
 

@@ -8,6 +8,7 @@ using MiniMilvus.Index.Ranking;
 using MiniMilvus.Index.Scan;
 using MiniMilvus.Index.Sealed;
 using MiniMilvus.Index.Vectors;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Ivf;
 
@@ -31,9 +32,10 @@ public sealed class InvertedLists : VectorIndex
 
     private readonly ReadOnlyMemory<byte> _bytes;
     private readonly ListsLayout _layout;
+    private readonly BlockVerifier? _verifier;
 
-    private InvertedLists(VectorSource source, ReadOnlyMemory<byte> bytes, ListsLayout layout)
-        : base(source) => (_bytes, _layout) = (bytes, layout);
+    private InvertedLists(VectorSource source, ReadOnlyMemory<byte> bytes, ListsLayout layout, BlockVerifier? verifier)
+        : base(source) => (_bytes, _layout, _verifier) = (bytes, layout, verifier);
 
     /// <inheritdoc/>
     public override int Count => _layout.Rows;
@@ -51,13 +53,16 @@ public sealed class InvertedLists : VectorIndex
     /// Opens an index of the source's rows. Throws <see cref="InvalidDataException"/> if the bytes are malformed, or if their metric,
     /// dimension or row count differs from the source's.
     /// </summary>
-    public static InvertedLists Open(ReadOnlyMemory<byte> bytes, VectorSource source)
+    public static InvertedLists Open(ReadOnlyMemory<byte> bytes, VectorSource source) => Open(bytes, source, verifier: null);
+
+    /// <param name="verifier">If given, the vectors of a list are verified when it is first probed. The header must be verified.</param>
+    internal static InvertedLists Open(ReadOnlyMemory<byte> bytes, VectorSource source, BlockVerifier? verifier)
     {
-        ListsLayout layout = ListsLayout.Parse(bytes.Span);
+        ListsLayout layout = ListsLayout.Parse(bytes.Span, verifier);
         if (layout.Metric != source.Space.Metric) throw Layouts.Malformed("metric", source.Space.Metric, layout.Metric);
         Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
         Layouts.CheckRange("rows", source.Count, source.Count, layout.Rows);
-        return new InvertedLists(source, bytes, layout);
+        return new InvertedLists(source, bytes, layout, verifier);
     }
 
     /// <summary>Probes the requested number of lists, or more for a filtered or range search (<see cref="ProbeEffort"/>).</summary>
@@ -131,7 +136,8 @@ public sealed class InvertedLists : VectorIndex
         ReadOnlySpan<int> starts = ListsLayout.Section<int>(bytes, _layout.StartsAt, Lists + 1);
         ReadOnlySpan<int> rows = ListsLayout.Section<int>(bytes, _layout.RowsAt, Count);
         ReadOnlySpan<float> norms = ListsLayout.Section<float>(bytes, _layout.NormsAt, _layout.HasNorms ? Count : 0);
-        var vectors = new ContiguousRows(ListsLayout.Section<float>(bytes, _layout.VectorsAt, Count * dimension), dimension);
+        ReadOnlySpan<float> floats = ListsLayout.Section<float>(bytes, _layout.VectorsAt, Count * dimension);
+        var vectors = new ContiguousRows(floats, dimension);
         var scorer = new Scorer<ContiguousRows, TMetric>(vectors, norms, in query[0], dimension);
         using ListOrder order = ListOrder.Of<TCentroidMetric>(
             ListsLayout.Section<float>(bytes, ListsLayout.CentroidsAt, Lists * dimension), Lists, in query[0], dimension);
@@ -139,6 +145,7 @@ public sealed class InvertedLists : VectorIndex
         {
             (int from, int to) = (starts[list], starts[list + 1]);
             if (from == to) continue; // An empty list does not count as a probe.
+            _verifier?.Verify(floats[(from * dimension)..(to * dimension)]);
             int scoredRows = ScanList(scorer, rows, from, to, filter, radius, ref heap, out bool hasHit);
             effort.Add(to - from, scoredRows, hasHit);
             stats.Hops++;

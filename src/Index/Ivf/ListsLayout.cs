@@ -4,6 +4,7 @@ using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Sealed;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Ivf;
 
@@ -34,7 +35,7 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
     }
 
     /// <summary>Parses the header and validates all list offsets and row numbers, so that searches can skip bounds checks.</summary>
-    public static ListsLayout Parse(ReadOnlySpan<byte> bytes)
+    public static ListsLayout Parse(ReadOnlySpan<byte> bytes, BlockVerifier? verifier = null)
     {
         if (bytes.Length < HeaderBytes || !bytes.StartsWith(Magic))
             throw Layouts.Malformed("header", $"{HeaderBytes} bytes that begin with MMLISTS1", $"{bytes.Length} bytes without it");
@@ -48,6 +49,7 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
         Span<byte> expectedHeader = stackalloc byte[HeaderBytes];
         layout.Encode(expectedHeader);
         Layouts.CheckHeader(expectedHeader, bytes);
+        verifier?.Verify(bytes[..(int)layout.VectorsAt]);
         layout.ValidateLists(bytes);
         return layout;
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Postings;
 
@@ -22,13 +23,19 @@ public sealed class PackedPostings
     internal const int PaddingBytes = 4;
 
     private readonly int _termCount;
+    private readonly BlockVerifier? _verifier;
+    private readonly bool[] _isListVerified;
     private volatile LiveCounts? _liveCounts;
 
-    internal PackedPostings(int firstRow, ReadOnlyMemory<byte> bytes)
+    /// <summary>Null until the lengths have been verified.</summary>
+    private volatile StrongBox<double>? _totalLength;
+
+    internal PackedPostings(int firstRow, ReadOnlyMemory<byte> bytes, BlockVerifier? verifier = null)
     {
         ReadOnlySpan<int> header = MemoryMarshal.Cast<byte, int>(bytes.Span[..HeaderBytes]);
         (FirstRow, Bytes, Rows, _termCount, Count) = (firstRow, bytes, header[0], header[1], header[2]);
-        foreach (float length in Lengths) TotalLength += length;
+        (_verifier, _isListVerified) = (verifier, verifier is null ? [] : new bool[_termCount]);
+        if (verifier is null) SumLengths();
     }
 
     /// <summary>The block's offset in the segment.</summary>
@@ -49,11 +56,21 @@ public sealed class PackedPostings
     /// The sum of each row's weights, which for BM25 is the document length. The span is zero-padded to a multiple of
     /// <see cref="RangeRows"/> elements.
     /// </summary>
-    public ReadOnlySpan<float> Lengths => MemoryMarshal.Cast<byte, float>(Bytes.Span[HeaderBytes..TermsOffset]);
+    public ReadOnlySpan<float> Lengths
+    {
+        get
+        {
+            if (_totalLength is null) SumLengths();
+            return UnverifiedLengths;
+        }
+    }
 
-    public double TotalLength { get; }
+    public double TotalLength => (_totalLength ?? SumLengths()).Value;
 
+    /// <summary>Only for a block that was verified whole.</summary>
     internal ReadOnlySpan<uint> Terms => MemoryMarshal.Cast<byte, uint>(Bytes.Span[TermsOffset..])[.._termCount];
+
+    private ReadOnlySpan<float> UnverifiedLengths => MemoryMarshal.Cast<byte, float>(Bytes.Span[HeaderBytes..TermsOffset]);
 
     private int TermsOffset => HeaderBytes + (4 * RangeRows * Ranges);
 
@@ -73,16 +90,18 @@ public sealed class PackedPostings
     internal static int RangesOf(int rows) => (rows + RangeRows - 1) / RangeRows;
 
     /// <summary>Opens the block at the start of the bytes, and verifies that no search can read outside it.</summary>
-    internal static PackedPostings Open(int firstRow, ReadOnlyMemory<byte> bytes)
+    internal static PackedPostings Open(int firstRow, ReadOnlyMemory<byte> bytes, BlockVerifier? verifier)
     {
         PostingFile.Require(bytes.Length >= HeaderBytes, "a block header", $"{bytes.Length} bytes");
+        verifier?.Verify(bytes.Span[..HeaderBytes]);
         ReadOnlySpan<int> header = MemoryMarshal.Cast<byte, int>(bytes.Span[..HeaderBytes]);
         (int rows, int terms, int size) = (header[0], header[1], header[3]);
         PostingFile.Require(rows is > 0 and <= PostingBlock.RowsMax, $"1 to {PostingBlock.RowsMax} rows in a block", rows);
         long next = HeaderBytes + (4L * RangeRows * RangesOf(rows)) + (8L * (uint)terms), postings = 0;
         PostingFile.Require(size >= next + PaddingBytes && size <= bytes.Length, $"a block size of {next} to {bytes.Length}", size);
 
-        var block = new PackedPostings(firstRow, bytes[..size]);
+        var block = new PackedPostings(firstRow, bytes[..size], verifier);
+        if (verifier is not null) return block;
         ReadOnlySpan<byte> lists = bytes.Span[..size];
         ReadOnlySpan<uint> directory = MemoryMarshal.Cast<byte, uint>(lists.Slice(block.TermsOffset, 8 * terms));
         for (int i = 0; i < terms; i++)
@@ -124,24 +143,44 @@ public sealed class PackedPostings
         if (matchCounts is not null) ArrayPool<int>.Shared.Return(matchCounts);
     }
 
-    /// <summary>The offset of a term's posting list, or −1.</summary>
+    /// <summary>The offset of a term's posting list, or −1. The list has been verified.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal int Find(uint term)
     {
         ReadOnlySpan<byte> directory = Bytes.Span[TermsOffset..];
-        int termIndex = IndexOf(MemoryMarshal.Cast<byte, uint>(directory)[.._termCount], term);
+        int termIndex = IndexOf(MemoryMarshal.Cast<byte, uint>(directory)[.._termCount], term, _verifier);
+        if (termIndex >= 0 && _verifier is not null && !_isListVerified[termIndex]) VerifyList(termIndex, _verifier);
         return termIndex < 0 ? -1 : BinaryPrimitives.ReadInt32LittleEndian(directory[(4 * (_termCount + termIndex))..]);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal PostingList ListAt(int offset) => new(Bytes.Span[offset..], Rows);
 
+    private StrongBox<double> SumLengths()
+    {
+        _verifier?.Verify(UnverifiedLengths);
+        double total = 0;
+        foreach (float length in UnverifiedLengths) total += length;
+        return _totalLength = new(total);
+    }
+
+    private void VerifyList(int termIndex, BlockVerifier verifier)
+    {
+        ReadOnlySpan<int> offsets = MemoryMarshal.Cast<byte, int>(Bytes.Span[(TermsOffset + (4 * _termCount))..])[termIndex.._termCount];
+        offsets = verifier.Verify(offsets[..Math.Min(offsets.Length, 2)]);
+        (long start, long end) = (offsets[0], offsets.Length > 1 ? (long)offsets[1] + PaddingBytes : Bytes.Length);
+        bool isInBlock = start >= 0 && start < end && end <= Bytes.Length;
+        if (!isInBlock || PostingList.Validate(verifier.Verify(Bytes.Span[(int)start..(int)end]), Rows) < 0)
+            throw verifier.Reject($"postings: expected a posting list at offset {start}, found invalid data");
+        _isListVerified[termIndex] = true;
+    }
+
     /// <summary>
     /// Token hashes are uniform, so interpolation finds one with about three cache misses instead of ten. Other terms fall back to binary
     /// search.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static int IndexOf(ReadOnlySpan<uint> terms, uint term)
+    private static int IndexOf(ReadOnlySpan<uint> terms, uint term, BlockVerifier? verifier)
     {
         const int InterpolationsMax = 8;
         (int low, int high, long least, long limit) = (0, terms.Length, 0, 1L << 32);
@@ -149,6 +188,7 @@ public sealed class PackedPostings
         {
             double fraction = step < InterpolationsMax ? (double)(term - least) / (limit - least) : 0.5;
             int at = low + double.ConvertToIntegerNative<int>(fraction * (high - low));
+            verifier?.Verify(terms.Slice(at, 1));
             if (terms[at] == term) return at;
             if (terms[at] < term) (low, least) = (at + 1, terms[at]);
             else (high, limit) = (at, terms[at]);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Postings;
 
@@ -26,8 +27,12 @@ public static class PostingFile
 
     /// <summary>Validates the content and returns its blocks, which reference the content without copying it.</summary>
     /// <exception cref="InvalidDataException">The content is not a valid index of this many rows.</exception>
-    public static ImmutableArray<PackedPostings> Open(ReadOnlyMemory<byte> content, int rows)
+    public static ImmutableArray<PackedPostings> Open(ReadOnlyMemory<byte> content, int rows) => Open(content, rows, verifier: null);
+
+    /// <param name="verifier">If given, only the headers are read now, and each posting list is validated at its first use.</param>
+    internal static ImmutableArray<PackedPostings> Open(ReadOnlyMemory<byte> content, int rows, BlockVerifier? verifier)
     {
+        verifier?.Verify(content.Span[..Math.Min(content.Length, HeaderBytes)]);
         Require(content.Length >= HeaderBytes && content.Span.StartsWith(Magic), "magic MMPOSTS1", $"{content.Length} bytes without it");
         ReadOnlySpan<int> header = MemoryMarshal.Cast<byte, int>(content.Span[Magic.Length..HeaderBytes]);
         Require(header[0] == FormatVersion, $"version {FormatVersion}", header[0]);
@@ -37,7 +42,7 @@ public static class PostingFile
         int end = 0;
         for (ReadOnlyMemory<byte> rest = content[HeaderBytes..]; !rest.IsEmpty; rest = rest[blocks[^1].Bytes.Length..])
         {
-            blocks.Add(PackedPostings.Open(end, rest));
+            blocks.Add(PackedPostings.Open(end, rest, verifier));
             end = blocks[^1].End;
         }
 

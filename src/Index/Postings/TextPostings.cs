@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Storage.Checksums;
 using static MiniMilvus.Index.Postings.PostingFile;
 
 namespace MiniMilvus.Index.Postings;
@@ -28,10 +29,16 @@ public sealed class TextPostings
 
     internal static ReadOnlySpan<byte> Magic => "MMTEXTS1"u8;
 
+    private BlockVerifier? Verifier { get; init; }
+
     /// <summary>Validates the content and returns an index that reads it without copying.</summary>
     /// <exception cref="InvalidDataException">The content is not a valid index of this many rows.</exception>
-    public static TextPostings Open(ReadOnlyMemory<byte> content, int rows)
+    public static TextPostings Open(ReadOnlyMemory<byte> content, int rows) => Open(content, rows, verifier: null);
+
+    /// <param name="verifier">If given, only the headers are read now, and the rest is verified as it is used.</param>
+    internal static TextPostings Open(ReadOnlyMemory<byte> content, int rows, BlockVerifier? verifier)
     {
+        verifier?.Verify(content.Span[..Math.Min(content.Length, HeaderBytes)]);
         Require(content.Length >= HeaderBytes && content.Span.StartsWith(Magic), "magic MMTEXTS1", $"{content.Length} bytes without it");
         ReadOnlySpan<int> header = MemoryMarshal.Cast<byte, int>(content.Span[Magic.Length..HeaderBytes]);
         (int version, int tokens, int tokensMax) = (header[0], header[1], (content.Length - HeaderBytes) / Entry.Bytes);
@@ -40,7 +47,8 @@ public sealed class TextPostings
 
         ReadOnlyMemory<byte> entries = content.Slice(HeaderBytes, Entry.Bytes * tokens), rest = content[(HeaderBytes + entries.Length)..];
         int end = 0;
-        foreach (Entry entry in MemoryMarshal.Cast<byte, Entry>(entries.Span))
+        ReadOnlySpan<Entry> all = MemoryMarshal.Cast<byte, Entry>(entries.Span);
+        foreach (Entry entry in verifier is null ? all : verifier.Verify(all[Math.Max(0, tokens - 1)..]))
         {
             if (entry.End < end) throw Invalid($"a token that ends at or after character {end}", entry.End);
             end = entry.End;
@@ -48,7 +56,8 @@ public sealed class TextPostings
 
         long size = PaddedBytes(end);
         Require(size <= rest.Length, $"{size} bytes of tokens", rest.Length);
-        return new TextPostings(entries, rest[..(int)size], PostingFile.Open(rest[(int)size..], rows), rows);
+        ImmutableArray<PackedPostings> blocks = PostingFile.Open(rest[(int)size..], rows, verifier);
+        return new TextPostings(entries, rest[..(int)size], blocks, rows) { Verifier = verifier };
     }
 
     /// <summary>
@@ -84,8 +93,13 @@ public sealed class TextPostings
         ReadOnlySpan<char> characters = MemoryMarshal.Cast<byte, char>(_characters.Span);
         for (int low = 0, high = entries.Length; low < high;)
         {
-            int middle = (low + high) >>> 1, start = middle == 0 ? 0 : entries[middle - 1].End;
-            int order = characters[start..entries[middle].End].SequenceCompareTo(token);
+            int middle = (low + high) >>> 1;
+            Verifier?.Verify(entries[Math.Max(0, middle - 1)..(middle + 1)]);
+            (int start, int end) = (middle == 0 ? 0 : entries[middle - 1].End, entries[middle].End);
+            if (Verifier is not null && (start < 0 || start > end || end > characters.Length))
+                throw Verifier.Reject($"postings: expected a token within {characters.Length} characters, found {start}..{end}");
+            Verifier?.Verify(characters[start..end]);
+            int order = characters[start..end].SequenceCompareTo(token);
             if (order == 0) return entries[middle].Term;
             (low, high) = order < 0 ? (middle + 1, high) : (low, middle);
         }

@@ -64,6 +64,7 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
     private void ComputeDistances(int* rows, int count, int width)
     {
         ulong* beam = scratch.Beam, keys = stackalloc ulong[BatchRows];
+        _records.Verifier?.VerifyAscendingCodes(rows, count);
         for (int i = 0; i < Math.Min(count, PrefetchRows); i++) _records.PrefetchCode(rows[i]);
         int row = 0;
         for (; row <= count - BatchRows; row += BatchRows)

@@ -21,35 +21,24 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
     private readonly QuantizedLayout _layout;
     private readonly PinnedBytes _bytes;
     private readonly InstructionSet _kernels;
+    private readonly UnverifiedIndex? _unverified;
+    private volatile QuantizedSnapshot? _snapshot;
 
-    private QuantizedGraph(InstructionSet kernels, VectorSource source, QuantizedLayout layout, PinnedBytes bytes)
+    private QuantizedGraph(
+        InstructionSet kernels, VectorSource source, QuantizedLayout layout, PinnedBytes bytes, UnverifiedIndex? unverified)
         : base(source)
     {
-        _kernels = kernels;
-        _layout = layout;
-        _bytes = bytes;
-        byte* start = bytes.Pointer;
-        var centroid = new ReadOnlySpan<float>(start + layout.CentroidOffset, layout.Dimension);
-        var encoder = new Int8Encoder(layout, centroid);
-        int* duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null;
-        // Version 2 has no sign bits per row, so they are derived in memory.
-        NativeChunk<byte>? signs = layout.Version == 2 ? new(layout.Rows * layout.SignBytes) : null;
-        var records = new QuantizedRecords(layout, start, layout.Rows, signs is null ? null : signs.Pointer);
-        for (int row = 0; signs is not null && row < layout.Rows; row++) records.EncodeSigns(row);
-        var entries = new EntryPoints(new ReadOnlySpan<int>(start + layout.EntriesOffset, layout.Entries).ToArray(), records);
-        Snapshot = new QuantizedSnapshot(source, records, entries, encoder, duplicates, layout.Rows, signs)
-        {
-            Growth = kernels switch
-            {
-                InstructionSet.Avx512 => WalkReach.EstimateGrowth<Avx512Kernels>(source, encoder, records, entries),
-                InstructionSet.Avx2 => WalkReach.EstimateGrowth<Avx2Kernels>(source, encoder, records, entries),
-                InstructionSet.Vector128 => WalkReach.EstimateGrowth<Vector128Kernels>(source, encoder, records, entries),
-                _ => WalkReach.EstimateGrowth<ScalarKernels>(source, encoder, records, entries),
-            },
-        };
+        (_kernels, _layout, _bytes, _unverified) = (kernels, layout, bytes, unverified);
+        _snapshot = unverified is null ? CreateSnapshot() : null;
     }
 
-    internal QuantizedSnapshot Snapshot { get; }
+    /// <summary>The snapshot of an unverified file reads the sign bits, so the first search creates it.</summary>
+    internal QuantizedSnapshot Snapshot => _snapshot ??= CreateSnapshot();
+
+    internal long DerivedBytes => _snapshot?.Memory?.Bytes ?? 0;
+
+    /// <summary>False for version 2, whose sign bits are derived from all its vectors.</summary>
+    internal bool CanVerifyOnUse => _layout.Version > 2;
 
     internal QuantizedRecords Records => _bytes.IsDisposed
         ? throw new ObjectDisposedException(nameof(QuantizedGraph))
@@ -75,17 +64,19 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
     /// <summary>Opens a graph that covers the whole source, or throws <see cref="InvalidDataException"/>.</summary>
     public static QuantizedGraph Open(ReadOnlyMemory<byte> bytes, VectorSource source) => Open(InstructionSets.Chosen, bytes, source);
 
-    internal static QuantizedGraph Open(InstructionSet kernels, ReadOnlyMemory<byte> bytes, VectorSource source)
+    internal static QuantizedGraph Open(
+        InstructionSet kernels, ReadOnlyMemory<byte> bytes, VectorSource source, UnverifiedIndex? unverified = null)
     {
         QuantizedLayout layout = QuantizedLayout.Parse(bytes.Span);
+        if (unverified is not null) Layouts.CheckRange("version", 3, 3, layout.Version);
         if (layout.Metric != source.Space.Metric) throw Layouts.Malformed("metric", source.Space.Metric, layout.Metric);
         Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
         Layouts.CheckRange("rows", source.Count, source.Count, layout.Rows);
         var pinned = new PinnedBytes(bytes);
         try
         {
-            QuantizedGraphCheck.Check(layout, pinned.Pointer, source);
-            return new QuantizedGraph(kernels, source, layout, pinned);
+            if (unverified is null) QuantizedGraphCheck.Check(layout, pinned.Pointer, source);
+            return new QuantizedGraph(kernels, source, layout, pinned, unverified);
         }
         catch
         {
@@ -98,7 +89,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
     public void Dispose()
     {
         _bytes.Dispose();
-        Snapshot.Memory?.Dispose();
+        _snapshot?.Memory?.Dispose();
     }
 
     /// <inheritdoc/>
@@ -111,5 +102,31 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         int found = Snapshot.Search(_kernels, query, search, k, limit, allowed, pool, results, ref stats);
         GC.KeepAlive(this);
         return found == QuantizedSnapshot.Queued ? 0 : found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
+    }
+
+    private QuantizedSnapshot CreateSnapshot()
+    {
+        QuantizedLayout layout = _layout;
+        byte* start = _bytes.Pointer;
+        GraphVerifier? verifier = _unverified is null ? null : new(layout, start, _unverified.Blocks);
+        var centroid = new ReadOnlySpan<float>(start + layout.CentroidOffset, layout.Dimension);
+        var encoder = new Int8Encoder(layout, centroid);
+        int* duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null;
+
+        // Version 2 has no sign bits per row, so they are derived in memory.
+        NativeChunk<byte>? signs = layout.Version == 2 ? new(layout.Rows * layout.SignBytes) : null;
+        var records = new QuantizedRecords(layout, start, layout.Rows, signs is null ? null : signs.Pointer) { Verifier = verifier };
+        for (int row = 0; signs is not null && row < layout.Rows; row++) records.EncodeSigns(row);
+        var entries = new EntryPoints(new ReadOnlySpan<int>(start + layout.EntriesOffset, layout.Entries).ToArray(), records);
+        return new QuantizedSnapshot(Source, records, entries, encoder, duplicates, layout.Rows, signs)
+        {
+            Growth = _unverified?.Growth ?? _kernels switch
+            {
+                InstructionSet.Avx512 => WalkReach.EstimateGrowth<Avx512Kernels>(Source, encoder, records, entries),
+                InstructionSet.Avx2 => WalkReach.EstimateGrowth<Avx2Kernels>(Source, encoder, records, entries),
+                InstructionSet.Vector128 => WalkReach.EstimateGrowth<Vector128Kernels>(Source, encoder, records, entries),
+                _ => WalkReach.EstimateGrowth<ScalarKernels>(Source, encoder, records, entries),
+            },
+        };
     }
 }

@@ -62,6 +62,9 @@ internal readonly unsafe struct QuantizedRecords
     /// <summary>Neighbor slots per node: 32 or 64.</summary>
     public int Slots { get; }
 
+    /// <summary>If set, a node's vector and links must pass it before they are read.</summary>
+    public GraphVerifier? Verifier { get; init; }
+
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte* Code(int node) => _codes + (node * _codeBytes);
 

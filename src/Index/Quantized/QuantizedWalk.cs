@@ -37,6 +37,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         ulong* keys = stackalloc ulong[BatchSize];
         long hops = 0, distanceCount = 1;
         scratch.TryMarkSeen(entry);
+        _records.Verifier?.VerifyCode(entry);
         sortedBeam.Insert<TKernels>(BeamKey.Of(_query.DistanceTo<TKernels>(entry, _records), entry), None);
         for (ulong current = None; ;)
         {
@@ -50,6 +51,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             }
 
             distanceCount += pendingCount;
+            _records.Verifier?.VerifyCodes(pending, pendingCount);
             for (int first = 0; first < pendingCount; first += BatchSize)
             {
                 int batchCount = ComputeDistances(pending, first, pendingCount, keys);
@@ -109,6 +111,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             }
 
             distanceCount += pendingCount;
+            _records.Verifier?.VerifyCodes(pending, pendingCount);
             for (int first = 0; first < pendingCount; first += BatchSize)
             {
                 int batchCount = ComputeDistances(pending, first, pendingCount, keys);
@@ -184,6 +187,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     {
         (int count, uint rows) = (0, (uint)_records.Rows);
         ulong* seen = scratch.Seen;
+        _records.Verifier?.VerifyLinks(node);
         foreach (int neighbor in new ReadOnlySpan<int>(_records.Links(node), _records.Slots))
         {
             if ((uint)neighbor >= rows) continue; // A free slot, or a row beyond the snapshot.

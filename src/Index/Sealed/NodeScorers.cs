@@ -7,7 +7,7 @@ namespace MiniMilvus.Index.Sealed;
 
 /// <summary>
 /// Computes distances from one query to nodes. Implementations are structs, so the JIT inlines them into the search. They do no bounds
-/// checks, because node numbers are validated when the graph is opened.
+/// checks, because node numbers are validated before they are followed.
 /// </summary>
 internal interface INodeScorer
 {

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Ranking;
 
@@ -18,7 +19,7 @@ internal readonly unsafe ref struct NodeWalk<TScorer>(TScorer scorer, in GraphVi
     {
         int index = _graph.Entry, level = _graph.Levels;
         int node = level == 0 ? index : _graph.Upper(level, index)[0];
-        ulong best = OrderedKey.Pack(_scorer.DistanceTo(node), node);
+        ulong best = OrderedKey.Pack(DistanceTo(node), node);
         stats.DistanceComputations++;
         for (; level > 0; level--)
         {
@@ -33,7 +34,7 @@ internal readonly unsafe ref struct NodeWalk<TScorer>(TScorer scorer, in GraphVi
                 for (int i = 0; i < count; i++)
                 {
                     int neighbor = _graph.Upper(level, links[i])[0];
-                    ulong key = OrderedKey.Pack(_scorer.DistanceTo(neighbor), neighbor);
+                    ulong key = OrderedKey.Pack(DistanceTo(neighbor), neighbor);
                     if (key >= best) continue;
                     best = key;
                     index = links[i];
@@ -53,10 +54,11 @@ internal readonly unsafe ref struct NodeWalk<TScorer>(TScorer scorer, in GraphVi
     public int RowOf(int node) => _graph.RowOf[node];
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float DistanceTo(int node) => _scorer.DistanceTo(node);
+    public float DistanceTo(int node) => _scorer.DistanceTo(_graph.Verified(node));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public Vector128<float> DistancesTo(int a, int b, int c, int d) => _scorer.DistancesTo(a, b, c, d);
+    public Vector128<float> DistancesTo(int a, int b, int c, int d) =>
+        _scorer.DistancesTo(_graph.Verified(a), _graph.Verified(b), _graph.Verified(c), _graph.Verified(d));
 
     public void PrefetchLinks(int node)
     {
@@ -70,7 +72,7 @@ internal readonly unsafe ref struct NodeWalk<TScorer>(TScorer scorer, in GraphVi
     public int CollectUnvisited(int node)
     {
         int count = 0;
-        int* links = _graph.Links(node);
+        int* links = _graph.Links(_graph.Verified(node));
         int slots = 2 * _graph.M;
         Span<ulong> seen = scratch.Seen;
         Span<int> pending = scratch.Pending;
@@ -107,6 +109,17 @@ internal readonly unsafe struct GraphView
     public required int Levels { get; init; }
     public required int Entry { get; init; }
     public required int M { get; init; }
+
+    /// <summary>Null if all records were verified when the graph was opened.</summary>
+    public RowVerifier? Verifier { get; init; }
+
+    /// <summary>Returns the node once its record may be read (Q19).</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public int Verified(int node)
+    {
+        Verifier?.Verify(node);
+        return node;
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int* Links(int node) => (int*)(Records + (node * RecordBytes) + LinksOffset);

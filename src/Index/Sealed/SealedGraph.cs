@@ -6,6 +6,7 @@ using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Ranking;
 using MiniMilvus.Index.Scan;
 using MiniMilvus.Index.Vectors;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Sealed;
 
@@ -24,7 +25,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
     private readonly PinnedBytes _bytes;
     private readonly GraphView _view;
 
-    private SealedGraph(VectorSource source, GraphLayout layout, PinnedBytes bytes, int*[] levels)
+    private SealedGraph(VectorSource source, GraphLayout layout, PinnedBytes bytes, int*[] levels, BlockVerifier? verifier)
         : base(source)
     {
         _layout = layout;
@@ -44,6 +45,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             Entry = layout.Entry,
             M = layout.M,
         };
+        _view = _view with { Verifier = SealedGraphCheck.Check(layout, _view, source, verifier) };
     }
 
     /// <inheritdoc/>
@@ -65,7 +67,10 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
     public static bool IsSealedGraph(ReadOnlySpan<byte> bytes) => bytes.StartsWith(GraphLayout.Magic);
 
     /// <summary>Opens a graph that covers the whole source, or throws <see cref="InvalidDataException"/>.</summary>
-    public static SealedGraph Open(ReadOnlyMemory<byte> bytes, VectorSource source)
+    public static SealedGraph Open(ReadOnlyMemory<byte> bytes, VectorSource source) => Open(bytes, source, verifier: null);
+
+    /// <param name="verifier">If given, each record is verified at its first use. The header must be verified.</param>
+    internal static SealedGraph Open(ReadOnlyMemory<byte> bytes, VectorSource source, BlockVerifier? verifier)
     {
         GraphLayout layout = GraphLayout.Parse(bytes.Span);
         if (layout.Metric != source.Space.Metric) throw Layouts.Malformed("metric", source.Space.Metric, layout.Metric);
@@ -74,9 +79,8 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         var pinned = new PinnedBytes(bytes);
         try
         {
-            var graph = new SealedGraph(source, layout, pinned, SealedGraphCheck.Levels(layout, pinned.Pointer));
-            SealedGraphCheck.Check(layout, graph._view, source);
-            return graph;
+            verifier?.Verify(bytes.Span[(int)layout.RowsOffset..]);
+            return new SealedGraph(source, layout, pinned, SealedGraphCheck.Levels(layout, pinned.Pointer), verifier);
         }
         catch
         {
@@ -124,7 +128,8 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
 
     private bool IsTrapped(ReadOnlySpan<float> query, HnswScratch scratch, int lastHit) =>
         NearCopies.Fill(scratch, new(_view.RowOf, Count), query, Source, Count)
-        || (*_view.Links(lastHit) is >= 0 and var nearest && LongVectors.Surround(_view.RowOf[lastHit], _view.RowOf[nearest], Source));
+        || (*_view.Links(_view.Verified(lastHit)) is >= 0 and var nearest
+            && LongVectors.Surround(_view.RowOf[lastHit], _view.RowOf[nearest], Source));
 
     private bool Walk(
         ReadOnlySpan<float> query, in IndexSearch search, int allowed, int limit, int ef, HnswScratch scratch, ref SearchStats stats)

@@ -1,5 +1,7 @@
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Vectors;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Sealed;
 
@@ -28,14 +30,15 @@ internal static unsafe class SealedGraphCheck
         return at * sizeof(int) == layout.UpperBytes ? levels : throw Layouts.Malformed("upper bytes", at * sizeof(int), layout.UpperBytes);
     }
 
-    public static void Check(GraphLayout layout, in GraphView view, VectorSource source)
+    /// <param name="blocks">If given, records are not read. The result then verifies and validates each one at its first use.</param>
+    public static RowVerifier? Check(GraphLayout layout, GraphView view, VectorSource source, BlockVerifier? blocks)
     {
         int rows = layout.Rows;
         int* counts = (int*)(view.Records - GraphLayout.RecordsOffset + layout.UpperOffset);
         if (rows == 0)
         {
             Layouts.CheckRange("entry", -1, -1, layout.Entry);
-            return;
+            return null;
         }
 
         Layouts.CheckRange("entry", 0, (layout.Levels == 0 ? rows : counts[layout.Levels - 1]) - 1, layout.Entry);
@@ -45,7 +48,6 @@ internal static unsafe class SealedGraphCheck
             int row = Layouts.CheckRange("row of node", node, 0, rows - 1, view.RowOf[node]);
             if (seen[row]) throw Layouts.Malformed($"row of node {node}", "each row once", $"row {row} again");
             seen[row] = true;
-            CheckLinks(view.Links(node), 2 * layout.M, node, rows, 0);
         }
 
         for (int level = 1; level <= layout.Levels; level++)
@@ -62,7 +64,25 @@ internal static unsafe class SealedGraphCheck
             }
         }
 
-        if (layout.HasDuplicates) CheckDuplicates(layout, view, counts, source);
+        // An earlier load of an unverified file has compared the vectors of its duplicates.
+        BitSet? chained = layout.HasDuplicates ? CheckDuplicates(layout, view, counts, blocks is null ? source : null) : null;
+        for (int node = 0; node < rows && blocks is null; node++) CheckRecord(view, node, rows, chained);
+        return blocks is null ? null : new RowVerifier(new bool[rows], node =>
+        {
+            blocks.Verify(new ReadOnlySpan<byte>(view.Records + (node * view.RecordBytes), (int)view.RecordBytes));
+            blocks.Validate(() => CheckRecord(view, node, rows, chained));
+            return node..(node + 1);
+        });
+    }
+
+    private static void CheckRecord(in GraphView view, int node, int rows, BitSet? chained)
+    {
+        int* links = view.Links(node);
+        CheckLinks(links, 2 * view.M, node, rows, 0);
+        for (int i = 0; chained is not null && i < 2 * view.M && links[i] >= 0; i++)
+        {
+            if (chained[links[i]]) throw Layouts.Malformed($"link {i} of node {node}", "a node not chained to another", links[i]);
+        }
     }
 
     private static void CheckLinks(int* links, int slots, int self, int end, int level)
@@ -76,7 +96,7 @@ internal static unsafe class SealedGraphCheck
 
     // Rows with equal vectors form a linked list (a chain). Each chain must be in ascending order, which rules out cycles. Chains must not
     // overlap, or a search could return a row twice. Their vectors must be equal, because a search computes one distance per chain.
-    private static void CheckDuplicates(GraphLayout layout, in GraphView view, int* counts, VectorSource source)
+    private static BitSet CheckDuplicates(GraphLayout layout, in GraphView view, int* counts, VectorSource? source)
     {
         int rows = layout.Rows;
         var chained = new BitSet(rows);
@@ -85,19 +105,9 @@ internal static unsafe class SealedGraphCheck
             int next = view.Duplicates[node];
             if (next < 0) continue;
             Layouts.CheckRange("duplicate of node", node, node + 1, rows - 1, next);
-            if (chained[next] || !source.Row(view.RowOf[node]).SequenceEqual(source.Row(view.RowOf[next])))
+            if (chained[next] || source?.Row(view.RowOf[node]).SequenceEqual(source.Row(view.RowOf[next])) == false)
                 throw Layouts.Malformed($"duplicate of node {node}", "a node with the same vector not chained to another", next);
             chained[next] = true;
-        }
-
-        if (chained.Count() == 0) return;
-        for (int node = 0; node < rows; node++)
-        {
-            int* links = view.Links(node);
-            for (int i = 0; i < 2 * view.M && links[i] >= 0; i++)
-            {
-                if (chained[links[i]]) throw Layouts.Malformed($"link {i} of node {node}", "a node not chained to another", links[i]);
-            }
         }
 
         // A search must not start at a duplicate, because its chain would return it a second time.
@@ -110,5 +120,7 @@ internal static unsafe class SealedGraphCheck
                 if (chained[node]) throw Layouts.Malformed($"node at index {index} of level {level}", "one not chained to another", node);
             }
         }
+
+        return chained;
     }
 }

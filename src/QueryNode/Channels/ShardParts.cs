@@ -27,7 +27,7 @@ internal sealed class ShardParts
         Eviction = new EvictionPolicy(Store, catalog, options, time);
         Sealed = new SealedBudget(Store, Eviction, memory, options);
         Damage = new DamageReports(Store, coordinator, logger);
-        Loader = new SegmentLoader(Store, Sealed, Damage, pool, options);
+        Loader = new SegmentLoader(Store, Sealed, Damage, new IndexOpener(pool, options, logger), options);
         Cold = new ColdFiles(Store, memory, options);
         Builder = new GraphBuilder(building, options.GraphWorkers, metrics, logger)
         {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Channels;
@@ -45,6 +46,9 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
 
     /// <summary>What an eviction frees.</summary>
     public Space Space => new(Heap.Bytes + PostingBytes, Disk.Bytes, Mappings.Bytes);
+
+    /// <summary>Handles damage that a read finds. Null if this copy's files are verified whole when they are loaded (Q19).</summary>
+    public Func<MiniMilvusException, Exception>? OnDamage { get; set; }
 
     /// <summary>Null until the rows are loaded.</summary>
     public SealedSegment? Segment { get; set; }

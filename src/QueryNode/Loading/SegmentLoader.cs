@@ -14,7 +14,7 @@ namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>Makes resident copies of stored segments: reserves space, fetches the files, and loads rows and indexes.</summary>
 internal sealed class SegmentLoader(
-    SegmentStore store, SealedBudget budget, DamageReports damage, IComputePool pool, QueryNodeOptions options)
+    SegmentStore store, SealedBudget budget, DamageReports damage, IndexOpener indexes, QueryNodeOptions options)
 {
     /// <summary>Loads a segment's rows, or throws if they do not fit. The caller releases the segment.</summary>
     /// <param name="isNew">New files are verified at once, while the log or the compaction inputs can still replace them (Q19).</param>
@@ -53,8 +53,9 @@ internal sealed class SegmentLoader(
                 var heap = SegmentStore.HeapBytes(columns, reader.Manifest.Rows);
                 await FetchAsync(residency, heap, [.. files, .. residency.Indexes.SelectMany(FilesOf)], isPrewarm, ct);
                 var source = SourceOf(residency) == store.Objects ? reader : await SegmentStore.OpenAsync(store.Origin, record, ct);
-                residency.Segment = await store.LoadColumnsAsync(record, source, columns, mappedBytesMin: 0, residency, ct,
-                    isNew || isPrewarm || damage.IsSuspect(record) ? null : found => OnDamagedBlock(stored, found));
+                residency.OnDamage = isNew || isPrewarm || damage.IsSuspect(record) ? null : found => OnDamagedBlock(stored, found);
+                residency.Segment = await store.LoadColumnsAsync(
+                    record, source, columns, mappedBytesMin: 0, residency, ct, residency.OnDamage);
                 budget.Add(residency);
                 return residency.Segment;
             }
@@ -132,18 +133,10 @@ internal sealed class SegmentLoader(
         try
         {
             await FetchIndexAsync(residency, file, ct);
-            var (content, view) = await IndexFile.ViewAsync(SourceOf(residency), file.Path, file.IndexId, manifest.Indexed(file.Field), ct);
-            try
-            {
-                var opened = await pool.RunAsync(() => format.Open(content, segment.Rows, segment.VectorsOf(file.Field, index.Metric)), ct);
-                segment.SetIndex(file.Field, LoadedIndex.Of(file.IndexId, opened, view));
-                return true;
-            }
-            catch
-            {
-                view.Dispose();
-                throw;
-            }
+            var wanted = new WantedIndex(
+                file, format, manifest.Indexed(file.Field), segment.Rows, segment.VectorsOf(file.Field, index.Metric));
+            segment.SetIndex(file.Field, await indexes.OpenAsync(SourceOf(residency), store.IsLocal, wanted, residency.OnDamage, ct));
+            return true;
         }
         catch (Exception e) when (e is InvalidDataException || (e is MiniMilvusException failure && SegmentStore.IsDamage(failure)))
         {

@@ -140,11 +140,13 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
                 ? new RowBatch(key, [.. columns.Select(c => c.Scans).Where(c => c.Field != FieldId.Timestamp)])
                 : throw MiniMilvusException.Corrupted($"{reader.Path}: no column of the primary key {key}");
             var points = new RowBatch(key, [.. columns.Select(c => c.Points).Where(c => c.Field != FieldId.Timestamp)]);
-            // The constructor sorts the keys.
-            return await pool.RunAsync(() => new SealedSegment(record.Id, record.Partition, rows, ticks, [.. views], reservation, points)
-            {
-                RowsUntil = record.RowsUntil,
-            }, ct);
+            // The constructor sorts the keys, unless a read may be waiting for this load.
+            var defersSort = onDamage is not null && IsLocal;
+            return await pool.RunAsync(
+                () => new SealedSegment(record.Id, record.Partition, rows, ticks, [.. views], reservation, points, defersSort)
+                {
+                    RowsUntil = record.RowsUntil,
+                }, ct);
         }
         catch
         {

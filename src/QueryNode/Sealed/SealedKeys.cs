@@ -85,6 +85,9 @@ internal sealed class SealedKeys
     /// <summary>The number of lookups that needed a binary search, as a measure of the cost of deletes.</summary>
     public long Searches => Interlocked.Read(ref _searches);
 
+    /// <summary>An upper bound of <see cref="Bytes"/>: the order, a copy of integer keys, and a Bloom filter.</summary>
+    public static long BytesMaxOf(Column column) => ((column is ScalarColumn<long> ? 15L : 7L) * column.Count) + sizeof(ulong);
+
     /// <summary>The rows of a key column that may be in the segment, or null for all.</summary>
     public int[]? Candidates(Column keys) => _filter?.Candidates(keys);
 

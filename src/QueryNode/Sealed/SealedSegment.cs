@@ -22,7 +22,7 @@ internal sealed class SealedSegment : Segment
 {
     private readonly RowBatch _rows, _points;
     private readonly ReadOnlyMemory<long> _ticks;
-    private readonly SealedKeys _keys;
+    private readonly KeyLookup _keys;
     private readonly bool _isTickOrdered = true;
     private readonly Timestamp _maxTick;
     private readonly ConcurrentDictionary<(FieldId, MetricType), MappedVectors> _vectors = [];
@@ -48,7 +48,7 @@ internal sealed class SealedSegment : Segment
     /// <param name="reservation">The space reserved for the segment. It is disposed when the last reference is released.</param>
     /// <param name="points">The same rows in mappings without read-ahead.</param>
     public SealedSegment(SegmentId id, PartitionId partition, RowBatch rows, ReadOnlyMemory<long> ticks,
-        IReadOnlyList<FileView>? views = null, IDisposable? reservation = null, RowBatch? points = null)
+        IReadOnlyList<FileView>? views = null, IDisposable? reservation = null, RowBatch? points = null, bool defersSort = false)
         : base(id, partition)
     {
         _views = views ?? [];
@@ -65,7 +65,7 @@ internal sealed class SealedSegment : Segment
             _maxTick = Timestamp.Later(_maxTick, new Timestamp(last));
         }
 
-        _keys = new SealedKeys(_points.PrimaryKeyColumn, _isTickOrdered ? default(ReadOnlyMemory<long>?) : ticks);
+        _keys = new KeyLookup(_points.PrimaryKeyColumn, _isTickOrdered ? default(ReadOnlyMemory<long>?) : ticks, defersSort);
         DataBytes = rows.Bytes + (8L * ticks.Length) + _keys.Bytes;
         MemoryBytes = Math.Max(_keys.Bytes, DataBytes - _views.Where(v => v.IsMapped).Sum(v => (long)v.Bytes.Length));
     }
@@ -119,7 +119,7 @@ internal sealed class SealedSegment : Segment
 
     public override void Release() => _references.Release();
 
-    public SealedKeys Keys => _keys;
+    public KeyLookup Keys => _keys;
 
     /// <summary>The vectors of a field, cached per metric.</summary>
     public VectorSource? VectorsOf(FieldId field, MetricType metric) =>
@@ -245,23 +245,24 @@ internal sealed class SealedSegment : Segment
 
     public override PrimaryKey KeyOf(int row) => _points.KeyAt(row);
 
-    public override ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys) => _keys.OrderMemory;
+    public override ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys) => _keys.Sorted.OrderMemory;
 
     public override void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
     {
         insertedBefore = insertedBefore <= RowsUntil ? insertedBefore : RowsUntil.Plus(1);
-        var (first, end) = _keys.Find(key);
+        var versions = _keys.RowsOf(key);
+        var end = versions.Length;
 
         // A key's rows are sorted oldest first. Move end back to exclude those at or after insertedBefore.
-        for (var low = first; low < end;)
+        for (var low = 0; low < end;)
         {
             var middle = (low + end) >>> 1;
-            (low, end) = TickOf(_keys.Order[middle]) < insertedBefore ? (middle + 1, end) : (low, middle);
+            (low, end) = TickOf(versions[middle]) < insertedBefore ? (middle + 1, end) : (low, middle);
         }
 
-        for (var position = end - 1; position >= first && !Deletes.IsDeleted(_keys.Order[position], notDeletedAt); position--)
+        for (var position = end - 1; position >= 0 && !Deletes.IsDeleted(versions[position], notDeletedAt); position--)
         {
-            rows.Add(_keys.Order[position]);
+            rows.Add(versions[position]);
         }
     }
 

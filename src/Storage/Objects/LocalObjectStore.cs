@@ -134,7 +134,7 @@ public sealed class LocalObjectStore : IObjectStore
                     : throw MiniMilvusException.Corrupted($"object '{key}': expected {footer.Bytes} bytes of content, found {at}");
                 isSame = isSame && shared!.Bytes.Span[(int)at..].StartsWith(buffer.AsSpan(0, read));
                 at += read;
-                Thread.Yield(); // A search may wait for the processor.
+                _ = at < footer.Bytes && Thread.Yield(); // A search may wait for the processor.
             }
 
             return Crc32C.Finish(state) == footer.Checksum

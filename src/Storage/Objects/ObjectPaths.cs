@@ -12,7 +12,7 @@ public static class ObjectPaths
     public const string SegmentsRoot = "segments/";
     public const string DeletesRoot = "deletes/";
     private const string GrowingGraphSuffix = ".graph";
-    private const string ColdIndexSuffix = ".cold";
+    private const string ColdIndexSuffix = ".cold", BlockTableSuffix = ".blocks";
 
     /// <summary>segments/{collection}/: everything of a collection.</summary>
     public static string CollectionPrefix(CollectionId collection) => Text($"segments/{collection.Value}/");
@@ -33,9 +33,14 @@ public static class ObjectPaths
     /// <summary>The cold index that accompanies an index file. Builds that do not know the suffix never collect it.</summary>
     public static string ColdIndexOf(string indexPath) => indexPath + ColdIndexSuffix;
 
-    /// <summary>The index file that a cold index accompanies. Any other path is returned unchanged.</summary>
+    /// <summary>The block table that a query node saves of an index file. No record names it.</summary>
+    internal static string BlockTableOf(string indexPath) => indexPath + BlockTableSuffix;
+
+    /// <summary>The index file that a cold index or a block table accompanies. Any other path is returned unchanged.</summary>
     public static string IndexFileOf(string path) =>
-        path.EndsWith(ColdIndexSuffix, StringComparison.Ordinal) ? path[..^ColdIndexSuffix.Length] : path;
+        path.EndsWith(ColdIndexSuffix, StringComparison.Ordinal) || path.EndsWith(BlockTableSuffix, StringComparison.Ordinal)
+            ? path[..path.LastIndexOf('.')]
+            : path;
 
     /// <summary>The graph that a query node saves of a growing segment. No record names it, and each save replaces the last.</summary>
     public static string GrowingGraph(CollectionId collection, PartitionId partition, SegmentId segment, FieldId field) =>

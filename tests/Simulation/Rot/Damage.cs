@@ -19,6 +19,7 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
 {
     public const string LostStore = "a lost log store", OldMetadata = "old metadata";
     public const string SegmentFile = "a segment file", DeleteFile = "a delete file";
+    public const string IndexFile = "an index file", IndexBlock = "an inner block of an index file", BlockTable = "a block table";
 
     public string? Log { get; init; }
 
@@ -47,6 +48,7 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
 
     private sealed class Finder(StorageImage image, Random random)
     {
+        private const int IndexBlockBytes = 4096;
         private static readonly Regex s_logFile = new(@"^(?<store>logstore-\d/)?(?<path>logs/(?<log>[^/]+)/(?<segment>\d{8})(\.wal|/.+))$");
 
         private readonly List<(string Kind, Func<Damage> Make)> _found = [];
@@ -94,13 +96,21 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
             {
                 "meta" => "a metadata file",
                 "deployment.json" or "progress" => "a mark of the metadata",
+                _ when key.EndsWith(".idx.blocks", StringComparison.Ordinal) => BlockTable,
                 _ when owner is null || !named.Contains(ObjectPaths.ManifestOf(key)) => "an auxiliary file",
                 "deletes" => DeleteFile,
-                _ => key.Contains("/index/") ? "an index file" : SegmentFile,
+                _ => key.Contains("/index/") ? IndexFile : SegmentFile,
             };
             var damage = new Damage(kind, "", []) { Collection = owner, IsOfMetadata = kind.Contains("metadata") };
             var used = image.Files[path].AsSpan().LastIndexOfAnyExcept((byte)0) + 1; // Journals are preallocated.
             _found.Add((kind, () => used == 0 || random.Next(3) == 0 ? Lose(damage, [path]) : Flip(damage, [path], 0, used)));
+
+            // A load reads the first and the last block. Only a search finds damage in the others.
+            var innerEnd = (image.Files[path].Length - 64) / IndexBlockBytes * IndexBlockBytes;
+            if (kind == IndexFile && innerEnd > IndexBlockBytes && image.Files.ContainsKey(path + ".blocks"))
+            {
+                _found.Add((IndexBlock, () => Flip(damage with { Kind = IndexBlock }, [path], IndexBlockBytes, innerEnd)));
+            }
         }
 
         /// <param name="files">Each file or object of the segment, with the paths of its replicas.</param>

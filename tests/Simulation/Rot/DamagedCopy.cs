@@ -17,6 +17,8 @@ internal sealed class DamagedCopy
     public const string TornTail = "damage passed as a torn tail", PartialBackup = "a backup saved the undamaged collections";
     public const string RowsLost = "a repair lost announced rows", TimeToLiveReturned = "a repair brought back a time to live";
 
+    public const string FoundBySearch = "a search found a damaged block of an index";
+    private const string Searches = "Q19 a damaged index changes no answer";
     private const string Verifies = "D9 verify passes only if a server works", Silent = "D9 a server never hides a loss";
     private const string Advises = "D9 a destructive repair is the last resort", Repairs = "D9 a repair loses only what it announces";
     private const string Recovers = "D9 the advised repairs restore the service", Saves = "D9 a backup saves what a server can read";
@@ -63,6 +65,7 @@ internal sealed class DamagedCopy
         Served = await _server.ReadAsync();
         Served.ToList().ForEach(rows => Require(Silent, _history.FindUnannounced(rows.Key, rows.Value)));
         var isWhole = Served.Count == expected.Rows.Count && Served.All(c => c.Value.ToHashSet().SetEquals(expected.Rows[c.Key]));
+        await (_damage.Kind is Damage.IndexFile or Damage.IndexBlock or Damage.BlockTable ? SearchAsync() : Task.CompletedTask);
         var works = await UseAsync(Served);
         if (!works && _damage.Collection is not null && Served.Count == expected.Rows.Count)
         {
@@ -116,6 +119,16 @@ internal sealed class DamagedCopy
         await story(verified);
         _world.Nodes.FindAll(node => node.Host is not null).ForEach(node => node.Kill());
     }, isSupervised: false);
+
+    private async Task SearchAsync()
+    {
+        foreach (var (name, rows) in Served)
+        {
+            Require(Searches, await _server.SearchAsync(name, rows));
+        }
+
+        Count(FoundBySearch, _world.Log.Lines.Any(line => line.Contains("cannot be read") && line.Contains("for the block at byte")));
+    }
 
     private void CheckBackup(Printed backup, Rows saved, RowHistory expected, bool serverWorks)
     {

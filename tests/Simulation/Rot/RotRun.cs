@@ -18,6 +18,9 @@ internal sealed class RotRun(int seed)
         "a last block", "a footer", "a lost file of a log", "a segment file", "a delete file", "an index file", "a mark of the metadata",
     ];
 
+    /// <summary>Few deployments have these, so they are tried whenever possible.</summary>
+    private static readonly string[] s_localKinds = [Damage.IndexBlock, Damage.BlockTable];
+
     private static readonly string[] s_rareKinds =
     [
         "a block of a log, on one replica", "a block of a log, on all replicas", "a last block, on one replica", Damage.LostStore,
@@ -38,7 +41,7 @@ internal sealed class RotRun(int seed)
         .. seeds < 12 ? [] : (string[])
         [
             DamagedCopy.TornTail, DamagedCopy.RepairedBy(RotOperator.Cut), DamagedCopy.RepairedBy(RotOperator.Segments),
-            DamagedCopy.TimeToLiveReturned, .. s_commonKinds.Select(NameOf),
+            DamagedCopy.TimeToLiveReturned, .. s_commonKinds.Select(NameOf), DamagedCopy.FoundBySearch, NameOf(Damage.BlockTable),
         ],
         .. seeds < 48 ? [] : (string[])[DamagedCopy.RepairedBy(RotOperator.Metadata), .. s_rareKinds.Select(NameOf)],
     ];
@@ -59,7 +62,8 @@ internal sealed class RotRun(int seed)
         if (!world.Violations.Any)
         {
             var possible = Damage.FindAll(_final!, _earlier, _random);
-            foreach (var kind in possible.OrderBy(kind => _random.Next() / WeightOf(kind.Key)).Take(Victims).ToList())
+            var drawn = possible.Where(kind => !s_localKinds.Contains(kind.Key)).OrderBy(kind => _random.Next() / WeightOf(kind.Key));
+            foreach (var kind in drawn.Take(Victims).Concat(possible.Where(kind => s_localKinds.Contains(kind.Key))).ToList())
             {
                 Try(new(_final!, history, options), Pick([.. kind])());
             }
@@ -104,6 +108,7 @@ internal sealed class RotRun(int seed)
         {
             LostAppendReplies = 0,
             StepsClock = false,
+            QueryNode = options.QueryNode with { DeferredBytesMin = 0 },
             VariesResidency = _random.Next(4) == 0,
             Proxy = options.Proxy with { ReadTimeout = TimeSpan.FromSeconds(5) },
             StreamingNode = options.StreamingNode with { BacklogBytesMax = 1 << 20, TruncationInterval = TimeSpan.FromSeconds(1) },

@@ -68,7 +68,7 @@ internal sealed class RotServer(SimWorld world, RowHistory history)
         [
             (service, call) => service.CreateCollection(Wire.Create(name, model.Shards, model.HasText), call),
             (service, call) => model.HasText ? service.CreateIndex(Wire.TextIndex(name), call) : Task.FromResult(new Status()),
-            (service, call) => service.CreateIndex(Wire.Index(name), call),
+            (service, call) => service.CreateIndex(IndexOf(name), call),
             (service, call) => service.LoadCollection(new() { CollectionName = name }, call),
         ];
         foreach (var step in steps)
@@ -102,6 +102,39 @@ internal sealed class RotServer(SimWorld world, RowHistory history)
             read => read.First, read => ModelOf(read.First).RowsOf(read.Second!.FieldsData).ToDictionary());
     }
 
+    /// <summary>Searches for all rows, by vector and by text. Returns what is wrong with the answers, or null.</summary>
+    public async Task<string?> SearchAsync(string name, Dictionary<long, long> rows)
+    {
+        float[] query = [3, 1, 4, 1];
+        var request = Wire.Search(name, "", query, 4000, ConsistencyLevel.Strong, 0);
+        request.SearchParams.Single(pair => pair.Key == "metric_type").Value = MetricOf(name);
+        if ((await RetryAsync($"search {name}", (s, c) => s.Search(request, c), m => m.Status))?.Results is not { } found)
+        {
+            return Failure;
+        }
+
+        var expected = rows.Select(row => (row.Key, MetricOf(name) == "IP"
+            ? query.Zip(Wire.Vector(row.Key, row.Value)).Sum(pair => pair.First * pair.Second)
+            : Wire.Distance(query, Wire.Vector(row.Key, row.Value))));
+        if (!expected.ToHashSet().SetEquals((found.Ids?.IntId?.Data ?? []).Zip(found.Scores)))
+        {
+            return $"a search of {name} returned {found.Scores.Count} hits that are not its {rows.Count} rows with their scores";
+        }
+
+        foreach (var word in ModelOf(name).HasText ? Wire.Words : [])
+        {
+            var reply = await RetryAsync(
+                $"search {name}", (s, c) => s.Search(Wire.SearchText(name, word, ConsistencyLevel.Strong, 0), c), m => m.Status);
+            var holders = rows.Where(row => Wire.Text(row.Key, row.Value).Contains(word)).Select(row => row.Key).ToHashSet();
+            if (reply is null || !holders.SetEquals(reply.Results.Ids?.IntId?.Data ?? []))
+            {
+                return reply is null ? Failure : $"a search of {name} for '{word}' did not return the {holders.Count} rows that have it";
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Inserts, upserts and deletes in all collections at once, so that blocks hold entries of several.</summary>
     public async Task<bool> WriteAsync(int requests)
     {
@@ -131,6 +164,18 @@ internal sealed class RotServer(SimWorld world, RowHistory history)
         && await RetryAsync(
             $"flush state of {name}", (s, c) => s.GetFlushState(new() { CollectionName = name, FlushTs = flush.CollFlushTs[name] }, c),
             m => m.Flushed || m.Status.Code != 0 ? m.Status : new() { Code = 1, Reason = "not flushed" }) is not null))).All(done => done);
+
+    /// <summary>With so few dimensions, only the inner product gets a quantized graph.</summary>
+    private static string MetricOf(string name) => name == "c1" ? "IP" : "L2";
+
+    /// <summary>Wide neighbor lists make a graph of a few rows span several blocks.</summary>
+    private static CreateIndexRequest IndexOf(string name)
+    {
+        var request = Wire.Index(name);
+        request.ExtraParams.Single(pair => pair.Key == "metric_type").Value = MetricOf(name);
+        request.ExtraParams.Single(pair => pair.Key == "params").Value = """{"M":32,"efConstruction":64}""";
+        return request;
+    }
 
     private CollectionModel ModelOf(string name) => new(name, name == "c0" ? 2 : 1, world.Violations) { HasText = name == "c0" };
 

@@ -59,6 +59,18 @@ public sealed class GoldenTests
         Assert.Equal("index bytes", Encoding.ASCII.GetString(IndexFile.Decode(index, 55, "golden", of).Span));
     }
 
+    [ConditionalFact<MappedColumnTests.Populate>]
+    public async Task Block_table_of_an_index_has_its_documented_bytes_and_never_certifies_damage()
+    {
+        var index = await File.ReadAllBytesAsync(Path.Combine(Folder, "index-2.idx"));
+        var table = await GoldenAsync("index-2.idx.blocks", IndexBlocks.Encode(index, 55, growth: 0.25f, "golden").ToArray());
+        var blocks = new IndexBlocks(table, index, 55, "golden");
+        Assert.Equal((0.25f, 11), (blocks.Growth, blocks.OpenContent(new IndexedColumn(new SegmentId(7), 0x01020304)).Length));
+
+        index[70] ^= 1;
+        Assert.Throws<Core.Errors.MiniMilvusException>(() => IndexBlocks.Encode(index, 55, growth: 0, "golden"));
+    }
+
     [Theory]
     [InlineData(DataType.Float16Vector), InlineData(DataType.BFloat16Vector), InlineData(DataType.Int8Vector)]
     public async Task Floats_joined_with_narrow_vectors_are_written_in_version_3(DataType type)

@@ -12,7 +12,7 @@ internal sealed unsafe class MappedPages : MemoryManager<byte>
     /// <summary>A smaller file is mapped only once, because reading ahead in it wastes little.</summary>
     private const int PointReadBytesMin = 256 << 10;
 
-    private const int AdviceRandom = 1, AdvicePopulateRead = 22;
+    private const int AdviceRandom = 1, AdviceWillNeed = 3, AdvicePopulateRead = 22;
 
     /// <summary>The limit is the kernel's and applies to the process, so this count does too.</summary>
     private static int s_count;
@@ -89,6 +89,20 @@ internal sealed unsafe class MappedPages : MemoryManager<byte>
             var inPage = (nint)start % Environment.SystemPageSize;
             return bytes.IsEmpty || Advise((nint)start - inPage, (nuint)(inPage + bytes.Length), AdvicePopulateRead) == 0
                 || Marshal.GetLastPInvokeError() is not (badAddress or hardwarePoison);
+        }
+    }
+
+    /// <summary>Starts reading exactly these pages. A page fault would read their neighbors too. Linux only.</summary>
+    public static void Prefetch(ReadOnlySpan<byte> bytes)
+    {
+        const int stepBytes = 128 << 10; // The kernel truncates a request that exceeds its read-ahead window.
+        fixed (byte* start = bytes)
+        {
+            var end = (nint)start + bytes.Length;
+            for (var at = (nint)start - ((nint)start % Environment.SystemPageSize); at < end; at += stepBytes)
+            {
+                _ = Advise(at, (nuint)Math.Min(stepBytes, end - at), AdviceWillNeed); // Only a hint.
+            }
         }
     }
 
