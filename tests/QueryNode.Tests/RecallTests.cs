@@ -167,6 +167,22 @@ public sealed class RecallTests
         Assert.Equal(isSampled, _pool.Run());
     }
 
+    [Fact]
+    public async Task Large_field_is_not_scanned_right_after_a_start()
+    {
+        await using var world = await World.StartAsync(run: false);
+        var (time, wide) = (new ManualTime(), Request() with { Queries = new float[1 << 20] }); // Seven rows then count as 28 MiB.
+        using var view = TiedRows();
+        using var sampler = new RecallSampler(_pool, _ => null, long.MaxValue, time, new LastQuery(), world.Journal);
+
+        sampler.Offer(wide, world.Record, view, ResultOf([0]));
+        Assert.False(_pool.Run());
+
+        time.Advance(TimeSpan.FromSeconds(1));
+        sampler.Offer(wide, world.Record, view, ResultOf([0]));
+        Assert.True(_pool.Run());
+    }
+
     private static async Task<World> IndexedAsync()
     {
         var world = await World.StartAsync(options: new() { SearchPath = Index.SearchPath.Walk }, run: false);

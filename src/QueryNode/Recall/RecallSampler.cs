@@ -26,6 +26,9 @@ internal sealed class RecallSampler(IComputePool pool, Func<CollectionId, Collec
     private const int PauseFactor = 100;
     private const int SamplesMax = 100;
 
+    /// <summary>About what a scan reads in 1 / <see cref="PauseFactor"/> of a second.</summary>
+    private const long ScanBytesPerSecondOfUptime = 16 << 20;
+
     /// <summary>Charged for each sample in addition to its scan: copying the query and waking a thread.</summary>
     private static readonly TimeSpan s_overhead = TimeSpan.FromMilliseconds(0.5);
 
@@ -55,7 +58,7 @@ internal sealed class RecallSampler(IComputePool pool, Func<CollectionId, Collec
         if (now < Volatile.Read(ref _dueTicks) || request.Options.IsPage || !request.ByteQueries.IsEmpty
             || ApproximateIndexOf(collection, request.VectorField) is not { } index
             || (_byIndex.TryGetValue((collection.Id, index.Id), out var history) && now < history.Due.Ticks)
-            || ResidentViewOf(segments) is not { } view || BytesOf(view, request) > scanBytesMax || !_gate.TryEnter())
+            || ResidentViewOf(segments) is not { } view || BytesOf(view, request) > ScanBytesMaxAt(now) || !_gate.TryEnter())
         {
             return;
         }
@@ -96,6 +99,9 @@ internal sealed class RecallSampler(IComputePool pool, Func<CollectionId, Collec
     /// <summary>Null if an exact scan would have to download cold segments.</summary>
     private static ReadView? ResidentViewOf(ISegmentSource segments) =>
         segments is ColdRead { Parts.IsEmpty: true } cold ? cold.Resident : segments as ReadView;
+
+    /// <summary>The first scan is preceded by a pause too. Right after a restart, it would take the disk from the first searches.</summary>
+    private long ScanBytesMaxAt(long now) => Math.Min(scanBytesMax, (1 + (now / TimeSpan.TicksPerSecond)) * ScanBytesPerSecondOfUptime);
 
     private static long BytesOf(ReadView view, SearchRequest request)
     {
