@@ -14,7 +14,7 @@ internal sealed class Candidate(TimeSpan timeToLive, bool isAlone, TimeProvider 
 {
     private readonly AdaptiveTimeout _timeToLive = new(timeToLive, time);
 
-    public ProcessTable Processes { get; init; } = ProcessTable.Real;
+    public ProcessTable Processes { get; set; } = ProcessTable.Real;
 
     public Succession Succession { get; } = new(time);
 

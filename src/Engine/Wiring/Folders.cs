@@ -31,5 +31,8 @@ internal class Folders
 
     public virtual IDisposable LockShared(string path) => FolderLock.AcquireShared(Path.GetFullPath(path));
 
+    /// <summary>As <see cref="ProcessLockFile.TryAcquire"/>.</summary>
+    public virtual IExitWitness? LockProcess(string path, string self) => ProcessLockFile.TryAcquire(Path.GetFullPath(path), self);
+
     public virtual string? FindOwner(string path) => FolderLock.FindOwner(Path.GetFullPath(path));
 }

@@ -30,7 +30,7 @@ internal sealed class ProcessContext
 
     public required ProcessView View { get; init; }
 
-    public OwnedResources Owned { get; } = new();
+    public required OwnedResources Owned { get; init; }
 
     public RoleRunner Runner => field ??= new(Logger);
 

@@ -112,10 +112,12 @@ internal sealed class RoleHost(
                 $"roles {options.Roles}: expected --coordinator HOST:PORT, because no coordinator runs in this process");
         }
 
+        var owned = new OwnedResources();
         var process = _process = new ProcessContext
         {
             Options = options,
-            Platform = platform,
+            Platform = platform with { Processes = platform.Processes.WithExitsIn(platform.Folders, options, owned) },
+            Owned = owned,
             Hooks = Hooks,
             Memory = memory,
             Stations = new[] { Events, traces, Hooks.Stations }.OfType<IStationSink>().Aggregate((all, one) => new BothSinks(all, one)),

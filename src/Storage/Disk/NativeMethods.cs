@@ -153,6 +153,30 @@ internal static partial class NativeMethods
         }
     }
 
+    /// <summary>Linux only. Unlike .NET's own locking, it cannot be switched off, and takes no error for success.</summary>
+    public static bool TryLock(SafeFileHandle file, bool isExclusive)
+    {
+        const int shared = 1, exclusive = 2, noWait = 4;
+        return FLock(file, (isExclusive ? exclusive : shared) | noWait) == 0;
+    }
+
+    /// <summary>The device, inode and creation time of a file on Linux; null if the system does not say.</summary>
+    public static string? IdentifyFile(SafeFileHandle file)
+    {
+        // Offsets in struct statx, which is the same on every architecture.
+        const int emptyPath = 0x1000, hasInode = 0x100, hasCreation = 0x800, inodeAt = 32, creationAt = 80, deviceAt = 136;
+        var status = new byte[256];
+        if (!NativeLibrary.TryLoad("libc", typeof(NativeMethods).Assembly, null, out var libc)
+            || !NativeLibrary.TryGetExport(libc, "statx", out _)
+            || StatX(file, "", emptyPath, hasInode | hasCreation, status) != 0 || (BitConverter.ToInt32(status) & hasInode) == 0)
+        {
+            return null;
+        }
+
+        return $"{Convert.ToHexString(status, deviceAt, 8)} {Convert.ToHexString(status, inodeAt, 8)} "
+            + Convert.ToHexString(status, creationAt, 12);
+    }
+
     /// <summary>Linux denies a read lease on a file that is open for writing. SIGURG replaces SIGIO, which would be fatal.</summary>
     public static bool HasWriter(FileStream file)
     {
@@ -246,6 +270,12 @@ internal static partial class NativeMethods
 
     [LibraryImport("libc", EntryPoint = "madvise", SetLastError = true)]
     public static partial int Advise(nint address, nuint bytes, int advice);
+
+    [LibraryImport("libc", EntryPoint = "flock")]
+    private static partial int FLock(SafeFileHandle file, int operation);
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int StatX(SafeFileHandle file, string path, int flags, int mask, [Out] byte[] status);
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int FDataSync(SafeFileHandle file);

@@ -15,6 +15,7 @@ internal sealed class Happened : IDisposable
     public const string AppendRepeated = "an append whose reply was lost was sent again and answered";
     public const string ClockSet = "the machine's clock was set while the server ran";
     public const string MachineLost = "a server on a bucket moved to a new machine";
+    public const string ExitProven = "a new container proved by a lock that its predecessor had exited";
     public const string Compacted = "segments were compacted";
     public const string TextSearch = "a BM25 search had hits";
     public const string KeyRetried = "a write with an idempotency key succeeded after an unknown outcome";

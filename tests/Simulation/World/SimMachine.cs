@@ -11,18 +11,23 @@ internal sealed class SimMachine(SimWorld world) : Folders
 {
     private readonly string _name = $"machine{world.Random.Next()}";
     private readonly SortedDictionary<string, SimulatedDisk> _disks = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, SimProcess> _processes = [];
+    private readonly Dictionary<(string Path, string Mark), SimProcess> _lockFiles = [];
     private readonly List<HeldLock> _locks = [];
+    private Dictionary<string, SimProcess> _processes = [];
+    private int _registered;
 
     public ProcessTable Register(SimProcess process)
     {
-        var self = $"{_name}/{_processes.Count}/{process.Name}";
-        _processes[self] = process;
+        var (self, visible) = ($"{_name}/{_registered++}/{process.Name}", _processes);
+        visible[self] = process;
         return new(
             self,
-            IsAlive: mark => _processes.GetValueOrDefault(mark) is not { IsDead: true },
-            IsRunning: mark => _processes.GetValueOrDefault(mark) is { IsDead: false });
+            IsAlive: mark => visible.GetValueOrDefault(mark) is not { IsDead: true },
+            IsRunning: mark => visible.GetValueOrDefault(mark) is { IsDead: false });
     }
+
+    /// <summary>Later processes have the same folders, but cannot see the earlier ones.</summary>
+    public void ReplaceContainer() => _processes = [];
 
     public SimulatedDisk DiskAt(string path) => _disks.GetValueOrDefault(path) ?? (_disks[path] =
         new(world.Director.Time, world.Random.Next()) { OnStep = path.Contains("cache") ? null : world.DiskStep });
@@ -44,6 +49,9 @@ internal sealed class SimMachine(SimWorld world) : Folders
 
     public override IDisposable LockShared(string path) => Acquire(path, isExclusive: false);
 
+    public override IExitWitness? LockProcess(string path, string self) =>
+        _lockFiles.TryAdd((path, self), SimProcess.Running) ? new ExitWitness(_lockFiles, path, self) : null;
+
     public override string? FindOwner(string path) => _locks.Find(held => held.Path == path && held.IsHeld)?.Holder.Name;
 
     /// <summary>Suffers no faults, so the call completes at once.</summary>
@@ -64,6 +72,18 @@ internal sealed class SimMachine(SimWorld world) : Folders
 
         _locks.Add(new(path, isExclusive, SimProcess.Running));
         return _locks[^1];
+    }
+
+    private sealed class ExitWitness(Dictionary<(string, string), SimProcess> files, string path, string self) : IExitWitness
+    {
+        public bool HasExited(string mark)
+        {
+            var hasExited = files.GetValueOrDefault((path, mark)) is { IsDead: true };
+            Happened.Shared.AddIf(hasExited, Happened.ExitProven);
+            return hasExited;
+        }
+
+        public void Dispose() => files.Remove((path, self));
     }
 
     private sealed record HeldLock(string Path, bool IsExclusive, SimProcess Holder) : IOwnership, IDisposable

@@ -352,6 +352,10 @@ internal sealed class SimWorld
                 Happened.Shared.Add(Happened.MachineLost);
                 Front.Machine = new SimMachine(this);
             }
+            else if (Generation % 2 == 0 && WhileDown is null) // A killed command leaves no proof of its exit.
+            {
+                Nodes.ForEach(node => node.Machine.ReplaceContainer());
+            }
 
             await DelayAsync(TimeSpan.FromMilliseconds(Random.Next(1, 500)));
         }
