@@ -88,10 +88,8 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
     /// <summary>Reads the stored state; must have returned before anything else is called.</summary>
     public async Task StartAsync(CancellationToken ct)
     {
-        await _oracle.StartAsync(ct);
-        await _ids.StartAsync(ct);
-        await _nodes.StartAsync(ct);
-        await _assigner.StartAsync(ct);
+        // These are independent, so their writes can share a commit.
+        await Task.WhenAll(_oracle.StartAsync(ct), _ids.StartAsync(ct), _nodes.StartAsync(ct), _assigner.StartAsync(ct));
         await _ddl.StartAsync(ct);
     }
 

@@ -49,7 +49,7 @@ public static class ObjectFences
     public static async ValueTask<ObjectFence?> FindFenceAsync(IMetaStore meta, CancellationToken ct) =>
         await FindAsync(meta, ct) is { } found ? FenceOf(found) : null;
 
-    private static async ValueTask<StoreCapabilities?> FindAsync(IMetaStore meta, CancellationToken ct) =>
+    internal static async ValueTask<StoreCapabilities?> FindAsync(IMetaStore meta, CancellationToken ct) =>
         await meta.GetAsync(Key, ct) is { } entry ? StoreCapabilities.Decode(entry.Value.Span) : null;
 
     private static ObjectFence FenceOf(StoreCapabilities found) => found.NeedsLock ? ObjectFence.Lock : ObjectFence.ConditionalPut;

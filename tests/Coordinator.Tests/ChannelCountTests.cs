@@ -38,5 +38,21 @@ public sealed class ChannelCountTests
         Assert.Equal(16, await ChannelCount.ResolveAsync(world.Meta, Options(null), restartsAsCluster, default));
     }
 
+    [Fact]
+    public async Task Restart_takes_five_writes_until_all_logs_have_an_owner_and_a_tick()
+    {
+        using var world = new World { Options = Options(16) };
+        await (await world.StartAsync()).RegisterAsync(NodeSession.StreamingNode, "", world.Stop);
+        var before = world.Meta.Writes;
+        var next = await world.StartAsync();
+        await next.RegisterAsync(NodeSession.StreamingNode, "", world.Stop);
+        foreach (var channel in next.PChannels)
+        {
+            await next.AllocateTicksAsync(channel, new(2), count: 1, default);
+        }
+
+        Assert.Equal(5, world.Meta.Writes - before); // Timestamps, ids, the old session, the new one, and the assignments.
+    }
+
     private static CoordinatorOptions Options(int? channels) => channels is { } count ? new() { PChannels = count } : new();
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage.Objects;
@@ -71,6 +72,18 @@ public sealed class MetadataPlaceTests : IDisposable
         Assert.Empty(await ListAsync("meta/"));
     }
 
+    [Fact]
+    public async Task Restart_shortens_the_probe_but_notices_a_store_that_now_ignores_conditions()
+    {
+        await RunAsync(Options);
+        _bucket.Puts.Clear();
+        await RunAsync(Options);
+        Assert.Single(_bucket.Puts.Distinct(), key => key.StartsWith("probe/", StringComparison.Ordinal) && key != "probe/link");
+
+        _bucket.Condition = _ => PutCondition.Always;
+        await AssertRejectedAsync(Options, "ignores it");
+    }
+
     [Fact, Trait("Speed", "Slow")]
     public async Task Deposed_server_that_is_cut_off_does_not_answer_from_its_old_catalog() // Q12
     {
@@ -107,12 +120,17 @@ public sealed class MetadataPlaceTests : IDisposable
     {
         public bool IsCut { get; set; }
 
+        public ConcurrentBag<string> Puts { get; } = [];
+
         public Func<PutCondition, PutCondition> Condition { get; set; } = asked => asked;
 
         private IObjectStore Inner => IsCut ? throw MiniMilvusException.Unavailable("cut off") : inner;
 
-        public ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct) =>
-            Inner.PutAsync(key, content, Condition(condition), ct);
+        public ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct)
+        {
+            Puts.Add(key);
+            return Inner.PutAsync(key, content, Condition(condition), ct);
+        }
 
         public ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) => Inner.GetAsync(key, ct);
 

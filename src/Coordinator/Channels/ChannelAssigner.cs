@@ -24,6 +24,8 @@ internal sealed class ChannelAssigner(
     /// </summary>
     private static readonly TimeSpan s_failingTime = TimeSpan.FromMinutes(1);
 
+    private const int AssignmentsPerCommitMax = 64;
+
     private readonly AsyncGate _gate = new();
     private readonly ConcurrentDictionary<PChannel, ChannelAssignment> _current = new();
     private readonly LoadBalancer _loads = new(time);
@@ -89,14 +91,7 @@ internal sealed class ChannelAssigner(
         _awaited.Remove(node.NodeId);
         _leaving.Remove(node.NodeId);
         _nodes[node.NodeId] = node;
-        foreach (var channel in Channels)
-        {
-            if (!_current.TryGetValue(channel, out var assignment)
-                || (!_nodes.ContainsKey(assignment.NodeId) && !_awaited.Contains(assignment.NodeId)))
-            {
-                await AssignAsync(channel, ct);
-            }
-        }
+        await AssignAllAsync(owner => owner is not { } id || (!_nodes.ContainsKey(id) && !_awaited.Contains(id)), ct);
     }
 
     public async ValueTask NodeLeftAsync(long nodeId, CancellationToken ct)
@@ -107,13 +102,7 @@ internal sealed class ChannelAssigner(
         _excluded.Remove(nodeId);
         _nodes.Remove(nodeId);
         history.SessionEnded(nodeId);
-        foreach (var channel in Channels)
-        {
-            if (_nodes.Count > 0 && _current.TryGetValue(channel, out var assignment) && assignment.NodeId == nodeId)
-            {
-                await AssignAsync(channel, ct);
-            }
-        }
+        await AssignAllAsync(owner => _nodes.Count > 0 && owner == nodeId, ct);
     }
 
     public async ValueTask SetLeavingAsync(long nodeId, CancellationToken ct)
@@ -130,13 +119,7 @@ internal sealed class ChannelAssigner(
     {
         using var turn = await _gate.EnterAsync(ct);
         _ = isExcluded && (_nodes.ContainsKey(nodeId) || _awaited.Contains(nodeId)) ? _excluded.Add(nodeId) : _excluded.Remove(nodeId);
-        foreach (var channel in Channels)
-        {
-            if (_current.TryGetValue(channel, out var assignment) && _excluded.Contains(assignment.NodeId) && _nodes.Keys.Any(IsStaying))
-            {
-                await AssignAsync(channel, ct);
-            }
-        }
+        await AssignAllAsync(owner => owner is { } id && _excluded.Contains(id) && _nodes.Keys.Any(IsStaying), ct);
     }
 
     public async ValueTask<ChannelAssignment> TakeOverAsync(ChannelAssignment assignment, long nodeId, CancellationToken ct)
@@ -205,46 +188,73 @@ internal sealed class ChannelAssigner(
         var isFailing = _failures.TryGetValue(assignment.Channel, out var last) && last.NodeId == assignment.NodeId
             && time.GetElapsedTime(last.At) < s_failingTime;
         _failures[assignment.Channel] = (assignment.NodeId, time.GetTimestamp());
-        return await AssignAsync(assignment.Channel, ct, MoveReason.OwnerFailed, isFailing ? assignment.NodeId : null);
+        var node = ChooseNode(assignment.Channel, Owners(), isFailing ? assignment.NodeId : null);
+        return await AssignAsync(assignment.Channel, node, ct, MoveReason.OwnerFailed);
     }
 
-    /// <param name="failing">A node to avoid if another one is available.</param>
-    private async ValueTask<ChannelAssignment> AssignAsync(
-        PChannel channel, CancellationToken ct, string reason = MoveReason.Startup, long? failing = null)
+    /// <summary>Commits the assignments together, so that a takeover waits for one write instead of one per channel.</summary>
+    /// <param name="mustMove">Is given the id of a channel's owner, or null if it has none.</param>
+    private async ValueTask AssignAllAsync(Func<long?, bool> mustMove, CancellationToken ct)
     {
-        if (_nodes.Count == 0)
+        var (owners, moves) = (Owners(), new List<(PChannel, NodeSession)>());
+        foreach (var channel in Channels.Where(c => mustMove(_current.GetValueOrDefault(c)?.NodeId)))
         {
-            throw MiniMilvusException.Unavailable($"pchannel {channel}: no streaming node is alive");
+            var node = ChooseNode(channel, owners, failing: null);
+            owners[channel] = node.NodeId;
+            moves.Add((channel, node));
         }
 
-        var node = _nodes.Values.MinBy(n => (
-            _excluded.Contains(n.NodeId), _leaving.Contains(n.NodeId), n.NodeId == failing,
-            _current.Values.Count(a => a.NodeId == n.NodeId && a.Channel != channel), n.NodeId))!;
-        return await AssignAsync(channel, node, ct, reason);
+        foreach (var some in moves.Chunk(AssignmentsPerCommitMax))
+        {
+            await CommitAsync(some, MoveReason.Startup, ct);
+        }
     }
+
+    private Dictionary<PChannel, long> Owners() => _current.ToDictionary(a => a.Key, a => a.Value.NodeId);
+
+    /// <param name="failing">A node to avoid if another one is available.</param>
+    private NodeSession ChooseNode(PChannel channel, Dictionary<PChannel, long> owners, long? failing) =>
+        _nodes.Values.MinBy(n => (
+            _excluded.Contains(n.NodeId), _leaving.Contains(n.NodeId), n.NodeId == failing,
+            owners.Count(owner => owner.Value == n.NodeId && owner.Key != channel), n.NodeId))
+        ?? throw MiniMilvusException.Unavailable($"pchannel {channel}: no streaming node is alive");
 
     private int CountOf(long nodeId) => _current.Values.Count(a => a.NodeId == nodeId);
 
     private async ValueTask<ChannelAssignment> AssignAsync(
-        PChannel channel, NodeSession node, CancellationToken ct, string reason = MoveReason.Rebalance)
+        PChannel channel, NodeSession node, CancellationToken ct, string reason = MoveReason.Rebalance) =>
+        (await CommitAsync([(channel, node)], reason, ct))[0];
+
+    private async ValueTask<ChannelAssignment[]> CommitAsync(
+        (PChannel Channel, NodeSession Node)[] moves, string reason, CancellationToken ct)
     {
-        var key = CatalogKeys.Assignment(channel);
         while (true)
         {
-            var stored = await meta.GetAsync(key, ct);
-            var term = new Term((stored is null ? 0 : CatalogCodec.Assignment(stored).Term.Value) + 1);
-            var assignment = new ChannelAssignment(channel, term, node.NodeId, node.Address);
+            var stored = (await meta.RangeAsync(CatalogKeys.AssignmentPrefix, ct)).Entries.ToDictionary(entry => entry.Key);
+            var keys = Array.ConvertAll(moves, move => CatalogKeys.Assignment(move.Channel));
+            var assignments = moves.Select((move, i) =>
+                new ChannelAssignment(move.Channel, NextTerm(stored.GetValueOrDefault(keys[i])), move.Node.NodeId, move.Node.Address))
+                .ToArray();
             var result = await meta.TransactAsync(
-                [new MetaCompare.ModRevision(key, stored?.ModRevision ?? 0)],
-                [new MetaOperation.Put(key, CatalogCodec.Encode(assignment))],
+                [.. keys.Select(key => new MetaCompare.ModRevision(key, stored.GetValueOrDefault(key)?.ModRevision ?? 0))],
+                [.. keys.Select((key, i) => new MetaOperation.Put(key, CatalogCodec.Encode(assignments[i])))],
                 ct);
-            if (result.Succeeded)
+            if (!result.Succeeded)
             {
-                history.Moved(ClusterEvent.ChannelAssigned, channel.Name, _current.GetValueOrDefault(channel)?.NodeId, node, reason, term);
-                _current[channel] = assignment;
-                Log.ChannelAssigned(logger, channel, term, node.NodeId);
-                return assignment;
+                continue;
             }
+
+            foreach (var ((channel, node), assignment) in moves.Zip(assignments))
+            {
+                var previous = _current.GetValueOrDefault(channel)?.NodeId;
+                history.Moved(ClusterEvent.ChannelAssigned, channel.Name, previous, node, reason, assignment.Term);
+                _current[channel] = assignment;
+                Log.ChannelAssigned(logger, channel, assignment.Term, node.NodeId);
+            }
+
+            return assignments;
         }
+
+        static Term NextTerm(MetaEntry? stored) => new((stored is null ? 0 : CatalogCodec.Assignment(stored).Term.Value) + 1);
     }
 }

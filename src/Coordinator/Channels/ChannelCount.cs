@@ -20,7 +20,7 @@ public static class ChannelCount
             return Math.Max(options.PChannels, Math.Max(assigned, recorded));
         }
 
-        // Channels are assigned one at a time, so their assignments alone would give too low a count after a crash.
+        // Channels are assigned only when a streaming node joins, so their assignments alone would give too low a count after a crash.
         await meta.TransactAsync([], [new MetaOperation.Put(CatalogKeys.ChannelCount, CatalogCodec.Encode(ClusterDefault))], ct);
         return ClusterDefault;
     }

@@ -17,7 +17,11 @@ internal sealed class IdAllocator(IMetaStore meta, long window) : IIdAllocator
     private long _next;
     private long _limit;
 
-    public async Task StartAsync(CancellationToken ct) => _next = _limit = (long)Math.Max(await _persisted.TakeOverAsync(ct) ?? 0, FirstId);
+    public async Task StartAsync(CancellationToken ct) => _limit = (long)await _persisted.TakeOverAsync(stored =>
+    {
+        _next = (long)Math.Max(stored, FirstId);
+        return (ulong)(_next + 1 + window);
+    }, ct);
 
     public async ValueTask<long> AllocateIdsAsync(int count, CancellationToken ct)
     {

@@ -16,20 +16,22 @@ internal sealed class PersistedLimit(IMetaStore meta, string key)
     private ulong _epoch;
     private long _revision;
 
-    /// <summary>Takes the limit over in a new epoch. Returns the stored number, or null at the very first start.</summary>
-    public async Task<ulong?> TakeOverAsync(CancellationToken ct)
+    /// <summary>Takes the limit over in a new epoch and moves it in the same write. Returns the new limit.</summary>
+    /// <param name="move">Computes it from the stored one, which is 0 at the very first start.</param>
+    public async Task<ulong> TakeOverAsync(Func<ulong, ulong> move, CancellationToken ct)
     {
         while (true)
         {
             var stored = await meta.GetAsync(key, ct);
             var (number, epoch) = stored is null ? (0UL, 0UL) : Decode(stored);
-            var value = Encode(number, epoch + 1);
+            var limit = move(number);
+            var value = Encode(limit, epoch + 1);
             var result = await meta.TransactAsync(
                 [new MetaCompare.ModRevision(key, stored?.ModRevision ?? 0)], [new MetaOperation.Put(key, value)], ct);
             if (result.Succeeded)
             {
                 (_epoch, _revision) = (epoch + 1, result.Revision);
-                return stored is null ? null : number;
+                return limit;
             }
         }
     }

@@ -42,10 +42,9 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
         }
 
         ImmutableArray<NodeSession> staying = [.. _sessions.Values];
-        await meta.DeleteAsync(
-            stored.Select(s => s.Session.NodeId).Where(node => !_sessions.ContainsKey(node)).Select(CatalogKeys.Session), ct);
+        var ended = stored.Select(s => s.Session.NodeId).Where(node => !_sessions.ContainsKey(node)).Select(CatalogKeys.Session);
         var readers = (await meta.RangeAsync(CatalogKeys.ReaderPrefix, ct)).Entries.Select(e => e.Key);
-        await meta.DeleteAsync(readers.Where(key => !staying.Any(s => IsReaderOf(key, s.NodeId))), ct);
+        await meta.DeleteAsync(ended.Concat(readers.Where(key => !staying.Any(s => IsReaderOf(key, s.NodeId)))), ct);
         return staying;
     }
 

@@ -30,10 +30,12 @@ internal sealed class TimestampOracle(IMetaStore meta, TimeProvider time, TimeSp
     /// <summary>Reads the old limit and begins above it.</summary>
     public async Task StartAsync(CancellationToken ct)
     {
-        _limit = new Timestamp(await _persisted.TakeOverAsync(ct) ?? 0);
-        _next = Timestamp.Later(_limit, Wall());
+        _limit = new Timestamp(await _persisted.TakeOverAsync(stored =>
+        {
+            _next = Timestamp.Later(new Timestamp(stored), Wall());
+            return NextLimit(_next.Plus(1)).Value;
+        }, ct));
         _clock.StartFrom(_next);
-        _limit = _next; // The first grant persists a new limit.
     }
 
     public async ValueTask<TimestampRange> AllocateAsync(int count, CancellationToken ct)
@@ -84,9 +86,7 @@ internal sealed class TimestampOracle(IMetaStore meta, TimeProvider time, TimeSp
                 return; // Whoever had the gate before us extended it.
             }
 
-            var (beyondWall, beyondGrant) = (Later(Wall(), window), Later(from, _step));
-            limit = Timestamp.Later(beyondWall, beyondGrant);
-            _step = beyondGrant <= beyondWall ? window / StepsPerWindow : _step * 2 < window ? _step * 2 : window;
+            limit = NextLimit(from);
         }
 
         await _persisted.MoveAsync(limit.Value, ct);
@@ -94,6 +94,13 @@ internal sealed class TimestampOracle(IMetaStore meta, TimeProvider time, TimeSp
         {
             _limit = limit;
         }
+    }
+
+    private Timestamp NextLimit(Timestamp from)
+    {
+        var (beyondWall, beyondGrant) = (Later(Wall(), window), Later(from, _step));
+        _step = beyondGrant <= beyondWall ? window / StepsPerWindow : _step * 2 < window ? _step * 2 : window;
+        return Timestamp.Later(beyondWall, beyondGrant);
     }
 
     private static Timestamp Later(Timestamp from, TimeSpan by) => from.Plus((ulong)by.TotalMilliseconds << Timestamp.LogicalBits);

@@ -25,7 +25,8 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Pla
     /// <summary>Returns null if the metadata belongs in the folder.</summary>
     /// <param name="findProblem">Compares the journal with the data (D2).</param>
     public async Task<BucketMetaStore?> OpenAsync(
-        BucketJournal journal, Func<Task<MetadataProblem?>> findProblem, Func<Task<StoreCapabilities>> probe, CancellationToken ct)
+        BucketJournal journal, Func<IMetaStore, Task<MetadataProblem?>> findProblem, Func<IMetaStore, Task<StoreCapabilities>> probe,
+        CancellationToken ct)
     {
         var isRequired = await ExistsAsync(journal, ct) || options.ChosenMetaType == MetaType.Bucket;
 
@@ -36,7 +37,12 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Pla
         }
 
         // Only the data can show that the newest objects are missing. The takeover would reuse their numbers, so it comes afterwards.
-        if (await findProblem() is { } problem)
+        // The loaded state costs no requests. A running owner outdates it, so a finding counts only if the journal confirms it.
+        var loaded = ReadOnlyMetaStore.Of(journal.Read(state => new MetaRange(state.Range(""), state.Revision)));
+        var finding = findProblem(loaded);
+        var probing = journal.Number > 0 ? probe(loaded) : null;
+        _ = (await Task.WhenAny(Task.WhenAll(finding, probing ?? Task.CompletedTask))).Exception; // Each error is thrown below.
+        if (await finding is not null && await findProblem(journal) is { } problem)
         {
             throw journal.Number == 0 || await DeploymentMark.FindAsync(journal, ct) is { IsInactive: true }
                 ? problem.ToError()
@@ -44,7 +50,7 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Pla
                     $"{journal.Objects.NameOf(journal.Number + 1)} is missing, or {problem.Description}. {Advice}");
         }
 
-        if (await probe() is { NeedsLock: true, Store: var store })
+        if (await (probing ?? probe(loaded)) is { NeedsLock: true, Store: var store })
         {
             if (isRequired)
             {

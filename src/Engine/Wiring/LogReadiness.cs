@@ -26,7 +26,7 @@ internal sealed class LogReadiness(CatalogView catalog, IStreamingClient streami
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
-            // A new cluster assigns its channels one at a time.
+            // A new cluster may assign its channels in several commits.
             for (var answered = 0; answered == 0 || answered < catalog.Current.Assignments.Count;)
             {
                 var view = catalog.Current;

@@ -181,7 +181,7 @@ internal sealed class MetadataStores(HostOptions options, CommandContext command
             await RequireCurrentAsync(_source, journal, ct); // The takeover would reuse the numbers of missing objects.
         }
 
-        if (await stores.ProbeAsync(ct) is { NeedsLock: true, Store: var store })
+        if (await stores.ProbeAsync(journal, ct) is { NeedsLock: true, Store: var store })
         {
             throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"{store} has no conditional puts, so it cannot hold the metadata");
         }

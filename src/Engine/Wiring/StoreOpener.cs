@@ -84,7 +84,8 @@ internal sealed class StoreOpener(
         }
 
         var etcd = hooks.SharedMeta ?? resources.Add(await EtcdMetaStore.OpenAsync(options.Etcd, _time, ct));
-        var candidate = hooks.Candidate ?? new Candidate(options.Etcd.SessionTimeToLive, isAlone: false, _time) { Processes = _processes };
+        var candidate = hooks.Candidate ?? new Candidate(options.Etcd.SessionTimeToLive, isAlone: false, _time);
+        candidate.Processes = _processes;
         var lease = await TakeAsync(
             async () => resources.Add(await candidate.AcquireAsync(etcd, failed, ct)),
             async token =>
@@ -108,7 +109,7 @@ internal sealed class StoreOpener(
             : throw MiniMilvusException.Invalid("MetaType Bucket requires StorageType Remote");
         var journal = new BucketJournal(objects, BucketJournal.ServerPrefix, _time);
         return await new BucketMetadata(options, hooks, platform, failed, logger).OpenAsync(
-            journal, () => FindMetadataProblemAsync(journal, objects, ct), async () => _probed = await ProbeAsync(ct), ct);
+            journal, meta => FindMetadataProblemAsync(meta, objects, ct), async meta => _probed = await ProbeAsync(meta, ct), ct);
     }
 
     /// <summary>Makes this process the owner of the metadata, which a standby waits for.</summary>
@@ -167,7 +168,7 @@ internal sealed class StoreOpener(
             throw problem.ToError();
         }
 
-        _probed ??= _bucket is not null && options.Has(Roles.StreamingNode) ? await ProbeAsync(ct) : null;
+        _probed ??= _bucket is not null && options.Has(Roles.StreamingNode) ? await ProbeAsync(meta, ct) : null;
         await DeploymentMark.RequireAsync(meta, store, Place, platform.RandomHex(32), LacksLogsAsync, ct);
         return store;
 
@@ -232,13 +233,13 @@ internal sealed class StoreOpener(
         return hooks.Bucket ?? resources.Add(await S3ObjectStore.OpenAsync(client, _time, ct));
     }
 
-    public async Task<StoreCapabilities> ProbeAsync(CancellationToken ct)
+    public async Task<StoreCapabilities> ProbeAsync(IMetaStore meta, CancellationToken ct)
     {
         var random = new Random(BitConverter.ToInt32(platform.RandomBytes(sizeof(int))));
         var probe = _bucket is S3ObjectStore s3
             ? new ConditionalPutProbe(s3, random, _time)
             : new ConditionalPutProbe(_bucket!, "the injected bucket", "if absent", random, _time);
-        return (await probe.RunAsync(ct)).RequireSafe();
+        return (await probe.RunAsync(await ObjectFences.FindAsync(meta, ct), ct)).RequireSafe();
     }
 
     /// <param name="stores">Of the metadata; they are used where the settings say so, or where a segment has been written to them.</param>

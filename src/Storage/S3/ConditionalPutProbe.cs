@@ -31,10 +31,20 @@ public sealed class ConditionalPutProbe(IObjectStore store, string storeName, st
     }
 
     /// <summary>Does not judge: <see cref="StoreCapabilities.RequireSafe"/> does.</summary>
-    public async ValueTask<StoreCapabilities> RunAsync(CancellationToken ct)
+    public ValueTask<StoreCapabilities> RunAsync(CancellationToken ct) => RunAsync(recorded: null, ct);
+
+    /// <param name="recorded">The result of an earlier start. If it is this store's, one race is enough to confirm it.</param>
+    internal async ValueTask<StoreCapabilities> RunAsync(StoreCapabilities? recorded, CancellationToken ct)
     {
         try
         {
+            if (recorded is { ConditionalPuts: ConditionalPuts.Honoured, ReadsAfterWrites: true }
+                && (recorded.Store, recorded.Condition) == (storeName, condition) && await IsStillHonoredAsync(ct))
+            {
+                await CleanAsync(ct);
+                return recorded;
+            }
+
             var (puts, evidence) = await TryConditionsAsync(ct);
             var stale = await FindStaleReadAsync("again", ct);
             if (stale is not null && _retry.HasRetried)
@@ -64,6 +74,23 @@ public sealed class ConditionalPutProbe(IObjectStore store, string storeName, st
         {
             // The store does not answer; what the probe failed with says so.
         }
+    }
+
+    /// <summary>Takes two round trips. After any unexpected or missing answer, the full probe decides.</summary>
+    private async ValueTask<bool> IsStillHonoredAsync(CancellationToken ct)
+    {
+        const string Name = "known";
+        var outcomes = await Task.WhenAll(
+            PutAsync(Name, 0, PutCondition.Absent, ct).AsTask(), PutAsync(Name, 1, PutCondition.Absent, ct).AsTask());
+        if (outcomes.Count(outcome => outcome is Outcome.Won) != 1)
+        {
+            return false;
+        }
+
+        var (late, stored, isListed) =
+            (PutAsync(Name, 2, PutCondition.Absent, ct).AsTask(), ReadAsync(Name, ct).AsTask(), ListsAsync(Name, ct).AsTask());
+        await Task.WhenAll(late, stored, isListed);
+        return await late is Outcome.Lost && await stored == Array.IndexOf(outcomes, Outcome.Won) && await isListed;
     }
 
     private async ValueTask<(ConditionalPuts Puts, string Evidence)> TryConditionsAsync(CancellationToken ct)

@@ -83,11 +83,16 @@ internal sealed class ChannelOwner : IAsyncDisposable
         RecoveryStore? checkpoints, IObjectStore? objects, IMetaStore meta, Func<ChannelRecovery, Task>? reconcile, CancellationToken ct)
     {
         var channel = assignment.Channel;
+        var recovery = prepared ?? new ChannelRecovery(channel, collections, options, checkpoints);
+        if (prepared is null)
+        {
+            recovery.Prefetch(ct);
+        }
+
         var writer = await woodpecker.OpenWriterAsync(channel.Name, assignment.Term, ct);
         Emit(Station.LogFenced);
         try
         {
-            var recovery = prepared ?? new ChannelRecovery(channel, collections, options, checkpoints);
             TailBuffer tail;
             try
             {

@@ -28,6 +28,7 @@ internal sealed class ChannelRecovery(
     private readonly List<LogMessage> _deliverable = [];
 
     private readonly Dictionary<SegmentId, LogPosition> _createdAt = [];
+    private Task<RecoveryCheckpoint?>? _checkpoint;
     private TailBuffer? _tail;
     private LogPosition _next = LogPosition.Beginning;
 
@@ -53,6 +54,9 @@ internal sealed class ChannelRecovery(
     /// <summary>How much of the log has been replayed, excluding the part restored from a checkpoint.</summary>
     public (long Entries, long Bytes) Replayed { get; private set; }
 
+    /// <summary>Starts to load the recovery checkpoint. That need not wait for the fence, because an older one is still correct.</summary>
+    public void Prefetch(CancellationToken ct) => _checkpoint = checkpoints?.LoadAsync(channel, ct);
+
     /// <summary>
     /// Replays the log up to <paramref name="until"/> (exclusive) and fills the tail buffer. A later call resumes, and throws NotFound
     /// (reason Truncated) if the log has been truncated past the resume position.
@@ -64,7 +68,7 @@ internal sealed class ChannelRecovery(
             return _tail;
         }
 
-        if (_tail is null && checkpoints is not null && await checkpoints.LoadAsync(channel, ct) is { } checkpoint
+        if (_tail is null && checkpoints is not null && await (_checkpoint ?? checkpoints.LoadAsync(channel, ct)) is { } checkpoint
             && checkpoint.Position < until && await TryReplayFromAsync(checkpoint, woodpecker, until, ct))
         {
             return _tail!;

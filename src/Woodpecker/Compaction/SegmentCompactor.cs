@@ -20,6 +20,9 @@ internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions opt
     private const int BlockBytes = 1024 * 1024;
     private readonly BlockObjects _objects = new(store, options, time);
 
+    /// <summary>Called with the log and the segment whose small blocks are about to be deleted.</summary>
+    public Action<string, long>? Sweeping { get; init; }
+
     public async ValueTask WriteAsync(
         string log, LogSegmentRecord completed, Term epoch, string name, bool isPaced, CancellationToken ct)
     {
@@ -89,6 +92,7 @@ internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions opt
 
     public ValueTask SweepAsync(string log, long segment, string name, CancellationToken ct)
     {
+        Sweeping?.Invoke(log, segment);
         var keptPrefix = LogObjectKeys.Sealed(log, segment, name);
         return DeleteAsync(LogObjectKeys.Segment(log, segment), key => !key.StartsWith(keptPrefix, StringComparison.Ordinal), ct);
     }

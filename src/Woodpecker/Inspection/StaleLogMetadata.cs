@@ -26,15 +26,9 @@ internal static class StaleLogMetadata
             var logs = findsUnknown
                 ? await ListStoredLogsAsync(objects, disk, ct)
                 : (await meta.RangeAsync(LogKeys.Logs, ct)).Entries.Select(e => LogKeys.NameOf(e.Key)).OfType<string>();
-            foreach (var log in logs)
-            {
-                if (await CompareAsync(() => LogFrontier.ReadAsync(meta, log, ct), FindUnrecordedAsync) is { } finding)
-                {
-                    return finding;
-                }
-            }
-
-            return null;
+            var findings = await Task.WhenAll(
+                logs.Select(log => CompareAsync(() => LogFrontier.ReadAsync(meta, log, ct), FindUnrecordedAsync).AsTask()));
+            return findings.FirstOrDefault(finding => finding is not null);
         }
         catch (IOException e)
         {

@@ -88,21 +88,22 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
     public async ValueTask<bool> ExistsAsync(string key, CancellationToken ct) =>
         await _retry.RunAsync(key, token => store.HeadAsync(key, token), ct) is not null;
 
-    public ValueTask<IReadOnlyList<long>> ListNumbersAsync(string log, long segment, CancellationToken ct)
+    public ValueTask<List<(long Number, long Bytes)>> ListAsync(string log, long segment, CancellationToken ct)
     {
         var prefix = LogObjectKeys.Segment(log, segment);
-        return _retry.RunAsync<IReadOnlyList<long>>(prefix, async token =>
+        return _retry.RunAsync<List<(long, long)>>(prefix, async token =>
         {
-            var numbers = new List<long>();
+            var blocks = new List<(long, long)>();
             await foreach (var info in store.ListAsync(prefix, token))
             {
                 if (LogObjectKeys.ParseBlock(info.Key) is { } block)
                 {
-                    numbers.Add(block.Number);
+                    blocks.Add((block.Number, info.Bytes));
                 }
             }
 
-            return numbers;
+            blocks.Sort();
+            return blocks;
         }, ct);
     }
 

@@ -9,9 +9,10 @@ namespace MiniMilvus.Woodpecker.Objects;
 internal static class BlockSearch
 {
     /// <summary>Returns a block at or before the one that holds the entry, or block 0 if no probed header is valid.</summary>
+    /// <param name="readHeader">Returns the header of a data block, or null if the block is absent, damaged or a footer.</param>
     /// <param name="near">The first block to probe. It affects only the number of requests.</param>
     public static async ValueTask<(long Number, long FirstEntry)> FindAsync(
-        BlockObjects objects, BlockKeys keys, long entry, long near, CancellationToken ct)
+        Func<long, CancellationToken, ValueTask<BlockHeader?>> readHeader, long entry, long near, CancellationToken ct)
     {
         var low = (Number: 0L, FirstEntry: 0L);
         if (entry == 0)
@@ -29,16 +30,6 @@ internal static class BlockSearch
 
         // A footer counts as a miss, so the search always ends on a data block.
         async ValueTask<(long, long)?> ProbeAsync(long number) =>
-            await ReadHeaderAsync(objects, keys, number, ct) is { } header && header.FirstEntry <= entry
-                ? (number, header.FirstEntry)
-                : null;
+            await readHeader(number, ct) is { } header && header.FirstEntry <= entry ? (number, header.FirstEntry) : null;
     }
-
-    /// <summary>The header of a data block; null if the block is absent, damaged or a footer.</summary>
-    public static async ValueTask<BlockHeader?> ReadHeaderAsync(BlockObjects objects, BlockKeys keys, long number, CancellationToken ct) =>
-        await objects.GetHeaderAsync(keys[number], ct) is { } bytes
-        && BlockHeader.TryRead(bytes.Span, keys.Log, number, out var header) && header.Segment == keys.Segment
-        && header.Type == BlockType.Data
-            ? header
-            : null;
 }

@@ -24,6 +24,9 @@ namespace MiniMilvus.Woodpecker.Objects;
 /// </summary>
 internal sealed class ObjectBackend : ILogBackend
 {
+    /// <summary>After recovery, an open still waits for the footer and two commits. So many windows of blocks arrive meanwhile.</summary>
+    private const int WindowsDuringOpen = 4;
+
     private readonly IObjectStore _store;
     private readonly TimeProvider _time;
     private readonly BlockObjects _objects;
@@ -32,6 +35,7 @@ internal sealed class ObjectBackend : ILogBackend
     private readonly WoodpeckerOptions _options;
     private readonly LockFence? _lockFence;
     private readonly ConcurrentDictionary<string, (long Segment, long Block)> _lastRead = [];
+    private readonly ConcurrentDictionary<string, RecoveredBlocks> _recovered = [];
 
     public ObjectBackend(IObjectStore store, LogMetadata metadata, WoodpeckerOptions options, TimeProvider time, ObjectFence fence)
     {
@@ -65,17 +69,27 @@ internal sealed class ObjectBackend : ILogBackend
     }
 
     public ValueTask<long> RecoverSegmentAsync(string log, LogSegmentRecord segment, Term epoch, IEpochGuard guard, CancellationToken ct) =>
-        _lockFence?.RecoverSegmentAsync(log, segment, epoch, guard, ct) ?? RecoverSegmentAsync(log, segment, epoch, ct);
+        _lockFence?.RecoverSegmentAsync(log, segment, epoch, guard, ct) ?? PutFooterAsync(log, segment, epoch, guard, ct);
 
-    private async ValueTask<long> RecoverSegmentAsync(string log, LogSegmentRecord segment, Term epoch, CancellationToken ct)
+    private async ValueTask<long> PutFooterAsync(
+        string log, LogSegmentRecord segment, Term epoch, IEpochGuard guard, CancellationToken ct)
     {
         if (segment.FencingToken is not null)
         {
             throw LockFence.FencingMismatch(log, segment.Number, expected: "conditional puts", found: "a lock");
         }
 
-        await using var reader = NewReader(BlockKeys.Of(log, segment), isFinished: false);
-        await reader.SkipConfirmedAsync(ct);
+        var keys = BlockKeys.Of(log, segment);
+        var blocks = new RecoveredBlocks(_objects, keys, await _objects.ListAsync(log, segment.Number, ct), _readAhead);
+        Forget(log, _recovered.GetValueOrDefault(log));
+        _recovered[log] = blocks;
+        ((OwnerGuard)guard).Disposed += () => Forget(log, blocks);
+
+        // Compaction is about to read every block, so none is fetched in vain. It also ends their use, with its sweep.
+        using var onlyForRecovery = _options.CompactsSegments ? null : blocks;
+        blocks.Prefetch((_options.CompactsSegments ? WindowsDuringOpen : 1) * _options.ReadsAheadMax, _options.ReadsAheadMax);
+        await using var reader = NewReader(keys, isFinished: false);
+        await reader.SkipListedAsync(blocks.End, ct);
         while (true)
         {
             var read = await reader.NextAsync(0, ct);
@@ -110,9 +124,12 @@ internal sealed class ObjectBackend : ILogBackend
                     }
 
                     var footer = EncodedBlock.Footer(segment.Number, end.Entry, epoch.Value, end);
-                    await _objects.TryPutAsync(LogObjectKeys.Block(log, segment.Number, reader.BlockNumber),
-                        BlockObjects.Encode(footer, log, reader.BlockNumber), ct);
-                    break; // The next iteration reads whichever was stored first: our footer or another writer's object.
+                    if (await _objects.TryPutAsync(keys[reader.BlockNumber], BlockObjects.Encode(footer, log, reader.BlockNumber), ct))
+                    {
+                        return end.Entry;
+                    }
+
+                    break; // The next iteration reads the other writer's object.
                 default:
                     throw MiniMilvusException.Internal($"unknown kind of block {read.Kind}");
             }
@@ -169,7 +186,13 @@ internal sealed class ObjectBackend : ILogBackend
         ? metrics =>
             new SegmentCompactor(new CompactionStore(_store, metrics), _options, _time, (objects, log, segment) => new ObjectSegmentReader(
                 objects, BlockKeys.Of(log, segment), source =>
-                    new BlockPrefetch(source, _readAhead, _options.CompactionReadsMax, _options.CompactionReadsMax, units: 0)))
+                    new BlockPrefetch(source, _readAhead, _options.CompactionReadsMax, _options.CompactionReadsMax, units: 0))
+            {
+                Recovered = FindRecovered(log, segment.Number),
+            })
+            {
+                Sweeping = (log, segment) => Forget(log, FindRecovered(log, segment)),
+            }
         : null;
 
     /// <summary>Checks for the segment's first block. With lock fencing, that block's key is unknown, so checks the metadata.</summary>
@@ -177,8 +200,11 @@ internal sealed class ObjectBackend : ILogBackend
         ? await _objects.ExistsAsync(LogObjectKeys.Block(log, segment, 0), ct)
         : await _metadata.FindSegmentAsync(log, segment, ct) is not null;
 
-    public ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct) =>
-        _objects.DeleteAllAsync(LogObjectKeys.Segment(log, segment), ct);
+    public ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct)
+    {
+        Forget(log, FindRecovered(log, segment));
+        return _objects.DeleteAllAsync(LogObjectKeys.Segment(log, segment), ct);
+    }
 
     public async ValueTask<long> GetSegmentSizeAsync(string log, long segment, CancellationToken ct)
     {
@@ -228,12 +254,28 @@ internal sealed class ObjectBackend : ILogBackend
 
     public ValueTask DisposeAsync() => default;
 
-    private ObjectSegmentReader NewReader(BlockKeys keys, bool isFinished) =>
-        new(_objects, keys,
-            source => new BlockPrefetch(source, _readAhead, _options.ReadsAheadMax, isFinished ? _options.ReadsAheadMax : 1, units: 0))
+    private ObjectSegmentReader NewReader(BlockKeys keys, bool isFinished)
+    {
+        var recovered = FindRecovered(keys.Log, keys.Segment);
+        var window = isFinished || recovered is not null ? _options.ReadsAheadMax : 1;
+        return new(_objects, keys, source => new BlockPrefetch(source, _readAhead, _options.ReadsAheadMax, window, recovered?.End ?? 0))
         {
             LastRead = _lastRead,
+            Recovered = recovered,
         };
+    }
+
+    private RecoveredBlocks? FindRecovered(string log, long segment) =>
+        _recovered.TryGetValue(log, out var blocks) && blocks.Segment == segment ? blocks : null;
+
+    private void Forget(string log, RecoveredBlocks? blocks)
+    {
+        if (blocks is not null)
+        {
+            _recovered.TryRemove(new(log, blocks));
+            blocks.Dispose();
+        }
+    }
 
     /// <summary>
     /// Checks in the metadata that the writer still owns the log. Conditional puts already detect a new writer, whose footer causes a
@@ -241,8 +283,14 @@ internal sealed class ObjectBackend : ILogBackend
     /// </summary>
     private sealed class OwnerGuard(LogMetadata metadata, string log, Term epoch) : IEpochGuard
     {
+        public event Action? Disposed;
+
         public async ValueTask CheckAsync(CancellationToken ct) => await metadata.RequireStillOwnedAsync(log, epoch, ct);
 
-        public ValueTask DisposeAsync() => default;
+        public ValueTask DisposeAsync()
+        {
+            Disposed?.Invoke();
+            return default;
+        }
     }
 }

@@ -19,6 +19,10 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     private LogPosition _confirmed;
     private bool _isPositioned;
 
+    /// <summary>In a recovery, the first number after the listed objects. The listing answers the first read of it.</summary>
+    private long _listedEnd = -1;
+    private bool _hasReadListedEnd;
+
     public ObjectSegmentReader(BlockObjects objects, BlockKeys keys, Func<IPrefetchSource, BlockPrefetch> prefetch)
     {
         (_objects, _keys) = (objects, keys);
@@ -35,6 +39,8 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     /// </summary>
     public ConcurrentDictionary<string, (long Segment, long Block)>? LastRead { get; init; }
 
+    public RecoveredBlocks? Recovered { get; init; }
+
     private long Near => LastRead?.GetValueOrDefault(_keys.Log) is var (segment, block) && segment == _keys.Segment ? block : 0;
 
     public void SetConfirmed(LogPosition confirmed) => _confirmed = confirmed;
@@ -45,17 +51,32 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     /// </summary>
     public async ValueTask SkipConfirmedAsync(CancellationToken ct)
     {
+        var (last, _) = await BlockSearch.FindAsync(ReadDataHeaderAsync, long.MaxValue, Near, ct);
+        await SkipConfirmedAsync(last, ct);
+    }
+
+    /// <summary>
+    /// The same for a recovery, which has listed the segment. If the old writer has added a block since, the footer's put conflicts
+    /// with it, and the next read asks the bucket.
+    /// </summary>
+    public async ValueTask SkipListedAsync(long listedEnd, CancellationToken ct)
+    {
+        _listedEnd = listedEnd;
+        await SkipConfirmedAsync(listedEnd - 1, ct);
+    }
+
+    private async ValueTask SkipConfirmedAsync(long last, CancellationToken ct)
+    {
         _isPositioned = true;
-        var (last, _) = await BlockSearch.FindAsync(_objects, _keys, long.MaxValue, Near, ct);
-        if (last <= TailBlocksMin || await BlockSearch.ReadHeaderAsync(_objects, _keys, last, ct) is not { } newest)
+        BlockHeader? newest = null;
+        while (last > TailBlocksMin && (newest = await ReadDataHeaderAsync(last, ct)) is null)
         {
-            return;
+            last--;
         }
 
         for (long distance = TailBlocksMin; distance < last; distance *= 2)
         {
-            if (await BlockSearch.ReadHeaderAsync(_objects, _keys, last - distance, ct) is { } header
-                && header.First <= newest.Confirmed)
+            if (await ReadDataHeaderAsync(last - distance, ct) is { } header && header.First <= newest?.Confirmed)
             {
                 (BlockNumber, NextEntry) = (last - distance, header.FirstEntry);
                 return;
@@ -67,7 +88,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     {
         if (!_isPositioned)
         {
-            (BlockNumber, NextEntry) = await BlockSearch.FindAsync(_objects, _keys, fromEntry, Near, ct);
+            (BlockNumber, NextEntry) = await BlockSearch.FindAsync(ReadDataHeaderAsync, fromEntry, Near, ct);
             _isPositioned = true;
         }
 
@@ -84,10 +105,9 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     /// <summary>Moves to the next valid block, unless that would skip a wanted entry.</summary>
     private async ValueTask<bool> SkipDamageAsync(long fromEntry, CancellationToken ct)
     {
-        foreach (var number in (await _objects.ListNumbersAsync(_keys.Log, _keys.Segment, ct)).Where(n => n > BlockNumber).Order())
+        foreach (var number in await ListLaterAsync(ct))
         {
-            if (await _objects.GetHeaderAsync(_keys[number], ct) is { } bytes
-                && BlockHeader.TryRead(bytes.Span, _keys.Log, number, out var header) && header.Segment == _keys.Segment)
+            if (await ReadHeaderAsync(number, ct) is { } header)
             {
                 (BlockNumber, NextEntry) = header.FirstEntry <= fromEntry ? (number, header.FirstEntry) : (BlockNumber, NextEntry);
                 return BlockNumber == number;
@@ -101,7 +121,9 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     {
         var where = Where();
         _prefetch.Expect(BlockNumber + EstimateRemainingBlocks());
-        if (await _prefetch.ReadAsync(BlockNumber, ct) is not { } bytes)
+        var isListedAbsent = BlockNumber == _listedEnd && !_hasReadListedEnd;
+        _hasReadListedEnd |= isListedAbsent;
+        if (isListedAbsent || await _prefetch.ReadAsync(BlockNumber, ct) is not { } bytes)
         {
             _recentEntriesMax = 0; // Stop estimating the remaining blocks until another block arrives.
             return new(BlockReadKind.NotYet, default, null, where);
@@ -148,11 +170,9 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     /// </summary>
     public async ValueTask<LogPosition?> FindConfirmedAfterGapAsync(CancellationToken ct)
     {
-        foreach (var number in (await _objects.ListNumbersAsync(_keys.Log, _keys.Segment, ct)).Where(n => n > BlockNumber)
-            .OrderDescending())
+        foreach (var number in (await ListLaterAsync(ct)).Reverse())
         {
-            if (await _objects.GetHeaderAsync(_keys[number], ct) is { } bytes
-                && BlockHeader.TryRead(bytes.Span, _keys.Log, number, out var header) && header.Segment == _keys.Segment)
+            if (await ReadHeaderAsync(number, ct) is { } header)
             {
                 return header.Type == BlockType.Footer ? header.First : header.Confirmed;
             }
@@ -166,6 +186,22 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     public string Where() => string.Create(
         CultureInfo.InvariantCulture, $"log '{_keys.Log}', segment {_keys.Segment}, block {BlockNumber}, offset 0 of its object");
 
+    private async ValueTask<IEnumerable<long>> ListLaterAsync(CancellationToken ct) => BlockNumber == _listedEnd
+        ? []
+        : (await _objects.ListAsync(_keys.Log, _keys.Segment, ct)).Select(block => block.Number).Where(n => n > BlockNumber);
+
+    private async ValueTask<BlockHeader?> ReadHeaderAsync(long number, CancellationToken ct) =>
+        (await FindRecoveredAsync(number, ct) ?? await _objects.GetHeaderAsync(_keys[number], ct)) is { } bytes
+        && BlockHeader.TryRead(bytes.Span, _keys.Log, number, out var header) && header.Segment == _keys.Segment
+            ? header
+            : null;
+
+    private async ValueTask<BlockHeader?> ReadDataHeaderAsync(long number, CancellationToken ct) =>
+        await ReadHeaderAsync(number, ct) is { Type: BlockType.Data } header ? header : null;
+
+    private ValueTask<ReadOnlyMemory<byte>?> FindRecoveredAsync(long number, CancellationToken ct) =>
+        Recovered?.FindAsync(number, ct) ?? default;
+
     /// <summary>Estimates the number of confirmed blocks that remain to be read.</summary>
     private long EstimateRemainingBlocks() =>
         _recentEntriesMax == 0 || _confirmed.Segment != _keys.Segment ? 0 : Math.Max(0, _confirmed.Entry - NextEntry) / _recentEntriesMax;
@@ -174,9 +210,11 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     int IPrefetchSource.ReserveFor(long unit) =>
         Math.Max(ReserveBytesMin, _recentBytesMax > int.MaxValue / 2 ? int.MaxValue : 2 * _recentBytesMax);
 
-    ValueTask<PrefetchResult> IPrefetchSource.PrefetchAsync(long unit, int bytesMax, CancellationToken ct) =>
-        _objects.PrefetchAsync(_keys[unit], bytesMax, ct);
+    async ValueTask<PrefetchResult> IPrefetchSource.PrefetchAsync(long unit, int bytesMax, CancellationToken ct) =>
+        await FindRecoveredAsync(unit, ct) is { } bytes ? new(Exists: true, bytes)
+        : unit >= _listedEnd && _listedEnd >= 0 && !_hasReadListedEnd ? default
+        : await _objects.PrefetchAsync(_keys[unit], bytesMax, ct);
 
-    ValueTask<ReadOnlyMemory<byte>?> IPrefetchSource.GetAsync(long unit, CancellationToken ct) =>
-        _objects.GetAsync(_keys[unit], ct);
+    async ValueTask<ReadOnlyMemory<byte>?> IPrefetchSource.GetAsync(long unit, CancellationToken ct) =>
+        await FindRecoveredAsync(unit, ct) ?? await _objects.GetAsync(_keys[unit], ct);
 }

@@ -30,6 +30,7 @@ public sealed class BudgetTests(Costs costs, ITestOutputHelper output) : IClassF
     [InlineData("bucket requests per delete", 3)]
     [InlineData("bucket requests per strong search", 0)]
     [InlineData("bucket requests for the log per replay", 40)]
+    [InlineData("bucket requests in a row from a crash to the first write", 48)] // Includes what a start loads before it is ready.
     [InlineData("bucket PUTs for segments per flush", 11)]
     public void Cost_is_within_its_budget(string cost, long budget)
     {

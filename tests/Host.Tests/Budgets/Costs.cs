@@ -1,3 +1,7 @@
+using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage;
+using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests.Budgets;
@@ -41,7 +45,8 @@ public sealed class Costs : IAsyncLifetime
 
     private async Task MeasureBucketAsync()
     {
-        using var bucket = new CountingObjectStore(new MemoryObjectStore());
+        var objects = new MemoryObjectStore();
+        using var bucket = new CountingObjectStore(objects);
         await using var server = new DocumentServer(bucket);
         await server.FillAsync();
         await MeasureReplayAsync(
@@ -52,6 +57,7 @@ public sealed class Costs : IAsyncLifetime
         await SampleAsync(8, server.UpsertAsync, PerOperation("upsert"));
         await SampleAsync(8, server.DeleteAsync, PerOperation("delete"));
         await SampleAsync(1, server.FlushAsync, new Counter("bucket PUTs for segments per flush", () => Totals("segments").Puts));
+        await MeasureRestartAsync(objects);
 
         Counter PerOperation(string name) => new($"bucket requests per {name}", Requests(""));
 
@@ -59,6 +65,48 @@ public sealed class Costs : IAsyncLifetime
 
         ObjectRequestTotals Totals(string prefix) => bucket.ByClass.Where(c => c.Key.StartsWith(prefix, StringComparison.Ordinal))
             .Aggregate(default(ObjectRequestTotals), (sum, c) => sum + c.Value);
+    }
+
+    /// <summary>Starts on copies of a running server's bucket, which is what a crash leaves, and with an empty folder.</summary>
+    private async Task MeasureRestartAsync(MemoryObjectStore bucket)
+    {
+        var rounds = long.MaxValue;
+        for (var i = 0; i < 3; i++)
+        {
+            var copy = new MemoryObjectStore();
+            foreach (var info in await bucket.ListAsync("", default).ToListAsync())
+            {
+                await CopyAsync(info.Key, copy);
+            }
+
+            // The owner is this process. Its last heartbeat must name one that has exited.
+            var (journal, self) = (new BucketJournal(copy, BucketJournal.ServerPrefix, TimeProvider.System), ProcessMark.Self.Split('/'));
+            await journal.CatchUpAsync(default);
+            var once = new Retry(TimeProvider.System, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), attemptsMax: 1);
+            await journal.TryAppendAsync(JournalObjectKind.Records, $"crashed {self[0]}/{int.MaxValue}/{self[2]}", [], once, default);
+
+            var link = new InterceptedObjects(copy);
+            await using var server = new DocumentServer(link);
+            rounds = Math.Min(rounds, await RequestRounds.CountAsync(link, async () =>
+            {
+                await server.StartAsync();
+                await server.InsertAsync(rows: 1);
+            }));
+        }
+
+        _minimums["bucket requests in a row from a crash to the first write"] = rounds;
+
+        async Task CopyAsync(string key, MemoryObjectStore copy)
+        {
+            try
+            {
+                await copy.PutAsync(key, new(await bucket.GetAsync(key, default)), PutCondition.Always, default);
+            }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
+            {
+                // The server's cleanup has deleted it since the listing.
+            }
+        }
     }
 
     private async Task MeasureSearchesAsync(DocumentServer server, string state)

@@ -93,7 +93,7 @@ internal sealed class DocumentServer(IObjectStore? bucket) : IAsyncDisposable, I
         return count.FieldsData is [var column] && column.Scalars.LongData.Data[0] == _inserted;
     });
 
-    private async Task StartAsync()
+    public async Task StartAsync()
     {
         var server = new RestServer();
 

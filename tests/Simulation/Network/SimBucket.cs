@@ -12,23 +12,27 @@ namespace MiniMilvus.Simulation.Network;
 /// <summary>Replaces the S3 client. Requests suffer the faults of a disk, except that one may take effect after its caller died.</summary>
 internal sealed class SimBucket(StoreClient client, SimWorld world) : IObjectStore
 {
+    private readonly RestartShortcuts _shortcuts = new();
+
     public ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct)
     {
         var sent = new ReadOnlySequence<byte>(content.ToArray());
+        _shortcuts.Put(key, sent);
         return CallAsync(DiskStepKind.Write, key, store => store.PutAsync(key, sent, condition, default), ct);
     }
 
     public ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) =>
-        CallAsync(DiskStepKind.Read, key, store => store.GetAsync(key, default), ct);
+        CallAsync(DiskStepKind.Read, _shortcuts.Get(key), store => store.GetAsync(key, default), ct);
 
     public ValueTask<ReadOnlyMemory<byte>> GetRangeAsync(string key, long offset, long bytes, CancellationToken ct) =>
-        CallAsync(DiskStepKind.Read, key, store => store.GetRangeAsync(key, offset, bytes, default), ct);
+        CallAsync(DiskStepKind.Read, _shortcuts.Get(key), store => store.GetRangeAsync(key, offset, bytes, default), ct);
 
     public ValueTask<ObjectInfo?> HeadAsync(string key, CancellationToken ct) =>
         CallAsync(DiskStepKind.Read, key, store => store.HeadAsync(key, default), ct);
 
     public async IAsyncEnumerable<ObjectInfo> ListAsync(string prefix, [EnumeratorCancellation] CancellationToken ct)
     {
+        _shortcuts.List(prefix);
         foreach (var info in await CallAsync(DiskStepKind.List, prefix, store => store.ListAsync(prefix, default).ToListAsync(default), ct))
         {
             yield return info;

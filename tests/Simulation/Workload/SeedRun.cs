@@ -4,6 +4,7 @@ using MiniMilvus.Host;
 using MiniMilvus.Simulation.Backups;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
+using MiniMilvus.Simulation.Network;
 using MiniMilvus.Simulation.World;
 
 namespace MiniMilvus.Simulation.Workload;
@@ -54,7 +55,7 @@ internal sealed class SeedRun
             "an append was refused for want of room",
             "a shard waited for room for growing rows", "insert was refused with code 8",
             "rows below a checkpoint were compared with the catalog", "a late commit of a replaced data node was refused",
-            BackupClient.Succeeded,
+            BackupClient.Succeeded, Happened.ExitProven, .. RestartShortcuts.All,
         ],
         .. seeds < Many ? [] : (string[])["a query node's shard failed and started over", "evicted buffers shared a read of the log"],
     ];

@@ -111,7 +111,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
         platform = platform with { PortProbe = this };
         var hooks = stores with
         {
-            Candidate = new(options.Coordinator.FailoverTimeout, isAlone: true, process.Time) { Processes = platform.Processes },
+            Candidate = new(options.Coordinator.FailoverTimeout, isAlone: true, process.Time),
             WaitsForBucket = true,
             Stations = world.Stations,
             Imports = files => world.Options.ImportFiles ?? files,

@@ -11,6 +11,7 @@ namespace MiniMilvus.Storage.Meta;
 internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, LastRenewal lease, TimeProvider time) : IMetaCommit
 {
     private static readonly TimeSpan s_waitMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_commitDelayMax = TimeSpan.FromMilliseconds(5);
 
     private readonly Lock _lock = new();
     private readonly AsyncSignal _kicked = new();
@@ -19,6 +20,7 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
     private Task _allSettled = Task.CompletedTask;
     private Task _cleanup = Task.CompletedTask;
     private long _attempted;
+    private TimeSpan _lastPutTime;
     private volatile bool _isStalled;
     private volatile bool _isClosing;
     private volatile Exception? _lastError;
@@ -121,6 +123,9 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
 
     private async Task PutQueueAsync(CancellationToken ct)
     {
+        // Like PostgreSQL's commit_delay: a server's roles commit in bursts, and a record that just misses a put waits for all of it.
+        var delay = _lastPutTime / 8 < s_commitDelayMax ? _lastPutTime / 8 : s_commitDelayMax;
+        await (owner.HasLease && delay.Milliseconds > 0 ? Task.Delay(delay, time, ct) : Task.CompletedTask);
         List<(MetaRecord Record, Action Publish)> group;
         TaskCompletionSource settled;
         lock (_lock)
@@ -161,7 +166,7 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
             throw _lastError = Fenced(_attempted);
         }
 
-        (_lastError, _isStalled) = (null, false);
+        (_lastError, _isStalled, _lastPutTime) = (null, false, time.GetElapsedTime(sent.Steady));
         lease.Set(sent);
     }
 

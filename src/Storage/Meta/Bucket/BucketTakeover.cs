@@ -15,9 +15,11 @@ internal sealed class BucketTakeover(BucketJournal journal, BucketOwner candidat
     /// <summary>Starts the <paramref name="lease"/>, and returns the number of the previous owner's last snapshot.</summary>
     public async Task<long> RunAsync(LastRenewal lease, CancellationToken ct)
     {
-        while (true)
+        // An owner that has exited adds nothing to a loaded journal. If another process has, the fence conflicts with its object.
+        var isCurrent = journal.Newest is { IsOwned: true } last && !candidate.IsAlive(BucketOwner.ProcessOf(last.Owner));
+        for (; ; isCurrent = false)
         {
-            await journal.CatchUpAsync(ct);
+            await (isCurrent ? Task.CompletedTask : journal.CatchUpAsync(ct));
             if (journal.Newest is { IsOwned: true } owned && !await TryFenceAsync(owned, ct))
             {
                 continue;

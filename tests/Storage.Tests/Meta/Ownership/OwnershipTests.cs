@@ -37,6 +37,28 @@ public sealed class OwnershipTests
     }
 
     [Fact]
+    public void Successor_of_an_exited_owner_yields_to_one_that_took_over_since_it_loaded_the_journal()
+    {
+        using var world = new World();
+        world.Open(out var link);
+        link.Hold("put");
+        var journal = world.Journal(out var own);
+        world.AssertCurrent(journal);
+        var next = world.Run(world.OpenAsync(world.Journal(out _), process: "next", exited: "server"));
+        var verbs = new List<string>();
+        own.Intercept = request =>
+        {
+            verbs.Add(request.Verb);
+            return verbs.Count < 1000 ? request.ApplyAsync() : throw new InvalidOperationException("the takeover spins");
+        };
+        var late = world.OpenAsync(journal, process: "late", exited: "server");
+        world.Pass(seconds: 20);
+        Assert.Equal("put", verbs[0]);
+        Assert.False(late.IsCompleted);
+        Assert.True(next.IsHeld);
+    }
+
+    [Fact]
     public void Owner_survives_a_lost_reply()
     {
         using var world = new World();
@@ -196,8 +218,8 @@ public sealed class OwnershipTests
 
         public BucketJournal Journal(out InterceptedObjects link) => new(link = new(_bucket), BucketJournal.ServerPrefix, _stepper.Time);
 
-        public Task<BucketMetaStore> OpenAsync(BucketJournal journal) =>
-            BucketMetaStore.OpenAsync(journal, new BucketOwner("server", $"n{++_owners}"), _stepper.Time, default);
+        public Task<BucketMetaStore> OpenAsync(BucketJournal journal, string process = "server", string? exited = null) =>
+            BucketMetaStore.OpenAsync(journal, new(process, $"n{++_owners}") { IsAlive = mark => mark != exited }, _stepper.Time, default);
 
         public BucketMetaStore Open(out InterceptedObjects link) => Run(OpenAsync(Journal(out link)));
 
