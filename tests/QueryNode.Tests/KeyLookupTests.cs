@@ -16,7 +16,7 @@ public sealed class KeyLookupTests
             : new ScalarColumn<long>(World.Id, DataType.Int64, numbers);
         var ticks = isTickOrdered ? default(ReadOnlyMemory<long>?) : Array.ConvertAll(numbers, _ => (long)random.Next(1, 5));
         var (sorted, deferred) = (new KeyLookup(column, ticks, defersSort: false), new KeyLookup(column, ticks, defersSort: true));
-        Assert.InRange(deferred.Bytes, sorted.Bytes, 2 * sorted.Bytes);
+        Assert.Equal(sorted.Bytes, deferred.Bytes);
         Assert.Equal(column.Count, deferred.Candidates(column)!.Length);
         for (var number = -500; number < 500; number++)
         {

@@ -25,6 +25,8 @@ internal sealed class KeyBloomFilter
 
     public long Bytes => 8L * _words.Length;
 
+    public static long BytesFor(int keys) => 8L * ((keys / KeysPerWord) + 1);
+
     public static uint HashOf(long key) => new PrimaryKey(key).StableHash();
 
     public static uint HashOf(ReadOnlySpan<byte> utf8) => Crc32C.Of(utf8);

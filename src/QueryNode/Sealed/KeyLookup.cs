@@ -22,7 +22,7 @@ internal sealed class KeyLookup
     public KeyLookup(Column column, ReadOnlyMemory<long>? ticks, bool defersSort)
     {
         (_column, _ticks) = (column, ticks);
-        Bytes = defersSort ? SealedKeys.BytesMaxOf(column) : Sorted.Bytes;
+        Bytes = defersSort ? SealedKeys.BytesOf(column) : Sorted.Bytes;
     }
 
     public long Bytes { get; }

@@ -85,8 +85,23 @@ internal sealed class SealedKeys
     /// <summary>The number of lookups that needed a binary search, as a measure of the cost of deletes.</summary>
     public long Searches => Interlocked.Read(ref _searches);
 
-    /// <summary>An upper bound of <see cref="Bytes"/>: the order, a copy of integer keys, and a Bloom filter.</summary>
-    public static long BytesMaxOf(Column column) => ((column is ScalarColumn<long> ? 15L : 7L) * column.Count) + sizeof(ulong);
+    /// <summary>Computes <see cref="Bytes"/> without sorting.</summary>
+    public static long BytesOf(Column column)
+    {
+        var filterBytes = KeyBloomFilter.BytesFor(column.Count);
+        if (column is not ScalarColumn<long> numbers)
+        {
+            return (4L * column.Count) + filterBytes;
+        }
+
+        var (min, max) = (long.MaxValue, long.MinValue);
+        foreach (var number in numbers.Values.Span)
+        {
+            (min, max) = (Math.Min(min, number), Math.Max(max, number));
+        }
+
+        return (12L * column.Count) + (column.Count > 0 && unchecked((ulong)(max - min)) >= 2UL * (ulong)column.Count ? filterBytes : 0);
+    }
 
     /// <summary>The rows of a key column that may be in the segment, or null for all.</summary>
     public int[]? Candidates(Column keys) => _filter?.Candidates(keys);
