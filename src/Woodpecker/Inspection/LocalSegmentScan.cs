@@ -12,7 +12,7 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// Scans a segment file, continuing past damage. An invalid block is damaged, rather than torn, if the metadata or a later block shows that
 /// it was confirmed (W16). The block is read again after that check, because an active writer may have completed it in the meantime.
 /// </summary>
-internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segment, ScanRequest request)
+internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segment, ScanRequest request) : IAsyncDisposable
 {
     private const int ReadBytes = 1024 * 1024;
     private const int ReadAheadBytes = 8 * ReadBytes;
@@ -22,7 +22,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
     /// <summary>Closes the file at the end.</summary>
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        await using var reader = _reader;
+        await using var closesFile = this;
         if (!await _reader.HasHeaderAsync(ct))
         {
             await AdvanceConfirmedAsync(ct);
@@ -78,6 +78,8 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
             }
         }
     }
+
+    public ValueTask DisposeAsync() => _reader.DisposeAsync();
 
     private async ValueTask<(long Number, long Offset, BlockRead Read)> NextAsync(CancellationToken ct)
     {
