@@ -17,8 +17,14 @@ public sealed class TopHitsTests
     {
         var request = new SearchRequest
         {
-            Collection = World.Collection, Channels = [], VectorField = default, Metric = MetricType.L2, TopK = k, Queries = default,
-            QueryCount = 1, Guarantee = default,
+            Collection = World.Collection,
+            Channels = [],
+            VectorField = default,
+            Metric = MetricType.L2,
+            TopK = k,
+            Queries = default,
+            QueryCount = 1,
+            Guarantee = default,
         };
         for (var seed = 0; seed < 20; seed++)
         {
