@@ -28,13 +28,13 @@ internal static class VectorServersBenchmark
 
         await Task.WhenAll(RedisTarget.FindAsync(), PgvectorTarget.FindAsync());
         var (data, few) = (await Dataset.OpenAsync(report, kind, rows), await Dataset.OpenAsync(report, kind, FixedCostRows));
-        Dictionary<string, double> fixedBytes = [];
+        Dictionary<string, (double Anonymous, double Mapped)> fixedBytes = [];
         await WithServersAsync(few, ["redis"], async servers =>
         {
             // An unused server has not yet compiled its code or grown its heap.
             await Task.WhenAll(servers.Select(server => FillAsync(server, few)));
             await new EffortSweep(few, rounds: 1, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);
-            fixedBytes = servers.ToDictionary(server => server.Name, server => server.Usage!.ResidentBytes);
+            fixedBytes = servers.ToDictionary(server => server.Name, server => server.Usage!.Memory);
         });
         await WithServersAsync(data, ["redis", "pgvector", .. FindChroma(report)], async servers =>
         {
@@ -42,13 +42,16 @@ internal static class VectorServersBenchmark
             var curves = await new EffortSweep(data, rounds, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);
             foreach (var server in servers)
             {
-                var resident = server.Usage!.ResidentBytes;
-                report.Add(Measurement.Info($"{server.Name}: resident memory after the searches", resident / 1e6, "MB"));
-                if (data.Rows > FixedCostRows && fixedBytes.TryGetValue(server.Name, out var bytes))
+                var (anonymous, mapped) = server.Usage!.Memory;
+                report.Add(Measurement.Info($"{server.Name}: resident memory after the searches", (anonymous + mapped) / 1e6, "MB"));
+                if (data.Rows > FixedCostRows && fixedBytes.TryGetValue(server.Name, out var before))
                 {
-                    report.Add(Measurement.Info($"{server.Name}: fixed memory", bytes / 1e6, "MB"));
-                    var perRow = (resident - bytes) / (data.Rows - FixedCostRows);
-                    report.Add(Measurement.Info($"{server.Name}: memory per row", perRow / 1e3, "KB"));
+                    var (name, perRow) = (server.Name, 1e3 * (data.Rows - FixedCostRows));
+                    report.Add(Measurement.Info($"{name}: fixed memory", (before.Anonymous + before.Mapped) / 1e6, "MB"));
+                    report.Add(Measurement.Info($"{name}: anonymous memory per row", (anonymous - before.Anonymous) / perRow, "KB"));
+                    report.Add(Measurement.Info($"{name}: mapped files per row", (mapped - before.Mapped) / perRow, "KB"));
+                    var growth = anonymous + mapped - before.Anonymous - before.Mapped;
+                    report.Add(Measurement.Info($"{name}: memory per row", growth / perRow, "KB"));
                 }
             }
 
@@ -74,7 +77,7 @@ internal static class VectorServersBenchmark
             DocumentStore[] stores = [.. servers.Select(server => DocumentStore.Of(server, documents))];
             await LoadAsync(report, documents.Vectors, servers, server => stores[servers.IndexOf(server)].LoadAsync());
             var stored = (documents.Texts.Sum(text => text.Length) + (4.0 * documents.Vectors.Values.Length)) / 1e6;
-            var memory = servers[0].Usage!.AnonymousBytes / 1e6;
+            var memory = servers[0].Usage!.Memory.Anonymous / 1e6;
             report.Add(Measurement.AtMost("anonymous memory at rest", memory, "MB", 200, stored, "text and vectors"));
             await new DocumentSweep(report, documents, stores, rounds).RunAsync(startsUnindexed);
         });
@@ -128,7 +131,7 @@ internal static class VectorServersBenchmark
             var loading = load(server);
             while (await Task.WhenAny(loading, Task.Delay(500)) != loading)
             {
-                peak = Math.Max(peak, processes.PeakBytes);
+                peak = Math.Max(peak, processes.ResidentBytes);
             }
 
             await loading;
@@ -142,7 +145,7 @@ internal static class VectorServersBenchmark
         {
             report.Add(Measurement.Info($"{server.Name}: time to load and index", seconds, "s"));
             report.Add(Measurement.Info($"{server.Name}: CPU to load and index", processes.CpuSeconds - cpuBefore, "s"));
-            var (name, peak) = ($"{server.Name}: peak memory while loading", Math.Max(sampledPeak, processes.PeakBytes) / 1e6);
+            var (name, peak) = ($"{server.Name}: peak memory while loading", Math.Max(sampledPeak, processes.ResidentBytes) / 1e6);
             report.Add(server is Server && data.Dimension == Dataset.SyntheticDimension
                 ? Measurement.RatioAtMost(name, peak, "MB", PeakPerVectorByteMax, vectors, "raw vectors")
                 : Measurement.Info(name, peak, "MB", vectors, "raw vectors"));

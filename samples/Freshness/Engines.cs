@@ -6,9 +6,7 @@ namespace MiniMilvus.Freshness;
 internal sealed class Engines() : Experiment("engines", order: 10)
 {
     private const int Rows = 100_000, WritesPerSecond = 30, SearchesPerSecond = 50, NormalSeconds = 3, NormalFactor = 2;
-
-    private static readonly (string Label, string Metric)[] s_costs =
-        [("writes resume", "write_outage_s"), ("searches resume", "search_outage_s"), ("latency is normal", "normal_s")];
+    private const int Kills = 5, OverloadedMs = 1000;
 
     public override string OptionHelp => "Instead, compare freshness and the cost of a crash with pgvector, Redis and Chroma";
 
@@ -17,17 +15,20 @@ internal sealed class Engines() : Experiment("engines", order: 10)
         ("send_to_found_ms", "from when a write was due until an unfiltered search reflected it; the series is the kind of write"),
         ("first_KIND_hit, ever_found", "1 if the first search after the acknowledgment reflected the write; 1 if any did"),
         ("recall", "recall@10 of one search before the kill, against all acknowledged writes"),
-        ("write_outage_s, search_outage_s", "the longest time without a successful request, from the kill on"),
+        ("overloaded", $"1 if the median latency of the writes was above {OverloadedMs} ms before the first kill"),
+        ("anonymous_mb, mapped_mb", "memory before the first kill, without log stores or a standby; each page counts once"),
+        ("write_outage_s, search_outage_s", "the longest time without a successful request after a kill; X is the number of the kill"),
+        ("outage_s", "the longer of those two"),
         ("normal_s", $"from the kill to the first {NormalSeconds} s without errors, and with medians within {NormalFactor} times the old"),
         ("never_normal", "1 if the load ended first, so that normal_s is a lower bound"),
-        ("lost_rows", "rows that are missing, obsolete, duplicated or resurrected after the restart"),
+        ("lost_rows", "rows that are missing, obsolete, duplicated or resurrected after the last restart"),
     ];
 
     public override IReadOnlyList<string> Options => [.. Sized, .. CrashOptions, "--queries"];
 
     public override bool NeedsCrash => true;
 
-    public override string DefaultTargets => "pgvector,pgvector-standby,redis-aof,chroma";
+    public override string DefaultTargets => "pgvector,pgvector-remote-apply,redis-aof,chroma";
 
     public override async Task<string?> FindVectorsAsync(RunSettings run, CancellationToken ct) =>
         run.IsQuick ? null : await WordNet.EmbedAsync(run.Output, Rows + 2_000, ct);
@@ -45,35 +46,58 @@ internal sealed class Engines() : Experiment("engines", order: 10)
 
         var prober = new Prober(trial, collection, Target.Keys(0, rows));
         ConcurrentQueue<Response> writes = [], searches = [];
-        double began = double.MaxValue, killed = double.MaxValue;
+        double began = double.MaxValue, firstKill = double.MaxValue;
+        var kills = trial.State("kills", trial.Run.IsQuick ? 1 : Kills);
         await trial.WarmUpAsync(target, round => Load(new(0, 0, round)), ct);
         began = trial.Clock.Now;
+        var periods = new List<(double Killed, double End)>();
         var crash = CrashAsync();
-        await Task.WhenAll([crash, .. Load(new(0, 0, (2 * seconds) + (2 * Target.RequestSecondsMax)) { End = crash })]);
+        await Task.WhenAll([crash, .. Load(new(0, 0, (kills + 1) * (seconds + (2 * Target.RequestSecondsMax))) { End = crash })]);
+        foreach (var (index, (killed, end)) in periods.Index())
+        {
+            double[] outages = [Outage(writes), Outage(searches)];
+            var normal = NormalAfter([Until(writes, end), Until(searches, end)], killed, firstKill);
+            trial.Record("", index + 1, "write_outage_s", outages[0]);
+            trial.Record("", index + 1, "search_outage_s", outages[1]);
+            trial.Record("", index + 1, "outage_s", outages.Max());
+            trial.Record("", index + 1, "normal_s", normal ?? Math.Max(0, Math.Floor(end - killed - NormalSeconds)));
+            trial.Record("", index + 1, "never_normal", normal is null ? 1 : 0);
 
-        var (normal, end) = (NormalAfter([[.. writes], [.. searches]], killed), await crash);
-        trial.Record("", 0, "write_outage_s", Gap.Longest([.. writes, new(end, end, true)], killed).Ms / 1000);
-        trial.Record("", 0, "search_outage_s", Gap.Longest([.. searches, new(end, end, true)], killed).Ms / 1000);
-        trial.Record("", 0, "normal_s", normal ?? Math.Max(0, Math.Floor(end - killed - NormalSeconds)));
-        trial.Record("", 0, "never_normal", normal is null ? 1 : 0);
+            double Outage(IEnumerable<Response> all) => Gap.Longest([.. Until(all, end), new(end, end, true)], killed).Ms / 1000;
+        }
+
+        trial.Record("", 0, "overloaded", MedianOf(Until(writes, firstKill)) is > OverloadedMs or 0 ? 1 : 0);
         var check = await trial.VerifyAsync(collection, ct);
         trial.Record("", 0, "lost_rows", check.Missing + check.Changed + check.Resurrected + Math.Abs(check.Duplicated));
-        trial.Score(collection, ct).FindAll(s => s.Search.Due >= began && s.Search.Answered < killed)
+        trial.Score(collection, ct).FindAll(s => s.Search.Due >= began && s.Search.Answered < firstKill)
             .ForEach(score => trial.Record("", 0, "recall", score.Recall));
 
         // The last second before the kill is not recorded, because the kill would cut off its slowest probes.
         async Task<double> CrashAsync()
         {
             await Task.Delay(TimeSpan.FromSeconds(seconds + 1), ct);
-            killed = trial.Clock.Now;
-            await target.CrashAsync(ct);
-            for (var waited = 0; waited < seconds && NormalAfter([[.. writes], [.. searches]], killed) is null; waited++)
+            if (target.Usage?.Memory is ( >= 0 and var anonymous, var mapped))
             {
-                await Task.Delay(TimeSpan.FromSeconds(1), ct);
+                trial.Record("", 0, "anonymous_mb", anonymous / 1e6);
+                trial.Record("", 0, "mapped_mb", mapped / 1e6);
+            }
+
+            for (firstKill = trial.Clock.Now; periods.Count < kills;)
+            {
+                var killed = trial.Clock.Now;
+                await target.CrashAsync(ct);
+                for (var waited = 0; waited < seconds && NormalAfter([[.. writes], [.. searches]], killed, firstKill) is null; waited++)
+                {
+                    await Task.Delay(TimeSpan.FromSeconds(1), ct);
+                }
+
+                periods.Add((killed, trial.Clock.Now));
             }
 
             return trial.Clock.Now;
         }
+
+        static List<Response> Until(IEnumerable<Response> responses, double end) => [.. responses.Where(r => r.End <= end)];
 
         Task<LoadResult>[] Load(Schedule schedule) =>
         [
@@ -105,7 +129,7 @@ internal sealed class Engines() : Experiment("engines", order: 10)
                     responses.Enqueue(new(request.Start, answered, IsSuccess: true));
                 }
             }
-            catch (Exception) when (trial.Clock.Now > killed && !ct.IsCancellationRequested)
+            catch (Exception) when (trial.Clock.Now > firstKill && !ct.IsCancellationRequested)
             {
                 responses.Enqueue(new(request.Start, trial.Clock.Now, IsSuccess: false)); // Each driver has its own errors for an outage.
             }
@@ -115,66 +139,84 @@ internal sealed class Engines() : Experiment("engines", order: 10)
     }
 
     /// <summary>The whole seconds from the kill until every kind of request has been normal for a while, or null.</summary>
-    public static int? NormalAfter(List<Response>[] kinds, double killed)
+    /// <param name="firstKill">Normal is what was measured before it. The default is this kill.</param>
+    public static int? NormalAfter(List<Response>[] kinds, double killed, double? firstKill = null)
     {
         var normal = kinds.Select(responses =>
         {
-            var limit = NormalFactor * MedianOf(responses.Where(r => r.End < killed));
+            var limit = NormalFactor * MedianOf(responses.Where(r => r.End < (firstKill ?? killed)));
             return responses.Where(r => r.Start >= killed).GroupBy(r => (int)(r.Start - killed)).OrderBy(second => second.Key).SkipLast(1)
                 .Where(second => second.All(r => r.IsSuccess) && MedianOf(second) <= limit).Select(second => second.Key);
         }).Aggregate(Enumerable.Intersect).ToList();
         return normal.Where(second => Enumerable.Range(second, NormalSeconds).All(normal.Contains)).Min(second => (int?)second);
-
-        static double MedianOf(IEnumerable<Response> responses) =>
-            Rank([.. responses.Select(r => r.LatencyMs).DefaultIfEmpty().Order()], 50);
     }
+
+    /// <summary>A percentile of the kills, which are too few for an interval.</summary>
+    public static Estimate? OfKills(IEnumerable<Sample> samples, string metric, double percent) =>
+        samples.Of(metric) is { Count: > 0 } kills ? Rank([.. kills.Select(s => s.Value).Order()], percent) : null;
 
     public override IEnumerable<Figure> Plot(IReadOnlyList<Sample> samples)
     {
         var setups = samples.BySetup();
         var labels = setups.ConvertAll(s => Backends.IsOwn(s.Key.Backend) ? $"MiniMilvus, {s.Key.Label}" : s.Key.Label);
         var names = new Axis("") { Categories = labels };
-        List<string[]> table =
-        [
-            [
-                "server", .. Prober.Kinds.Select(kind => $"{kind} p50 (ms)"), "all p99 (ms)", "seen at once", "recall@10",
-                .. s_costs.Select(cost => $"{cost.Label} (s)"), "lost rows",
-            ],
-            .. setups.Zip(labels, string[] (setup, name) =>
-            [
-                name, .. Prober.Kinds.Select(kind => setup.Of("send_to_found_ms", kind).Median().Cell()),
-                setup.Of("send_to_found_ms").Percentile(99).Cell(),
-                $"{Format(100 * setup.FirstHits().Mean()?.Value ?? double.NaN)}%",
-                setup.Of("recall").Mean().Cell(), setup.Of("write_outage_s").Mean().Cell(), setup.Of("search_outage_s").Mean().Cell(),
-                (setup.Of("never_normal").Exists(s => s.Value > 0) ? "over " : "") + setup.Of("normal_s").Mean().Cell(),
-                $"{setup.Of("lost_rows").Sum(s => s.Value)}",
-            ]),
-        ];
+        var trials = samples.Of("lost_rows");
         yield return new(
             Name,
             "Freshness, and the cost of kill -9",
             "Rows are loaded, indexed and checkpointed first. Each write is followed by unfiltered searches until one reflects it. The "
-            + "server is then killed and restarted at once, while the load continues. Log stores and a standby keep running.",
-            $"Crashes that lost acknowledged writes: {samples.Of("lost_rows").Count(s => s.Value > 0)} of {samples.Of("lost_rows").Count}.",
+            + "server is then killed and restarted several times, while the load continues. Log stores and a standby keep running.",
+            $"Trials that lost acknowledged writes: {trials.Count(s => s.Value > 0)} of {trials.Count}.",
             [
-                new("From the send until a search reflects it", new("median (ms)", IsLog: true), names,
-                    [.. Prober.Kinds.Select(kind => new Bars(kind, setups.ConvertAll(s => s.Of("send_to_found_ms", kind).Median())))]),
-                new("After kill -9", new("seconds", IsLog: true), names,
-                    [.. s_costs.Select(cost => new Bars(cost.Label, setups.ConvertAll(s => s.Of(cost.Metric).Mean())))]),
+                new("From the send until a search reflects it", new("median (ms)"), names,
+                    [.. Prober.Kinds.Select(kind => new Bars(kind, setups.ConvertAll(s => Freshness(s, kind, 50))))]),
+                new("From kill -9 until writes and searches succeed", new("seconds"), names,
+                [
+                    new Bars("median kill", setups.ConvertAll(s => OfKills(s, "outage_s", 50))),
+                    new Bars("worst kill", setups.ConvertAll(s => OfKills(s, "outage_s", 100))),
+                ]),
             ])
         {
             Subtitles =
             [
                 $"{WritesPerSecond} one-row writes and {SearchesPerSecond} other searches per second. Shorter is better.",
-                .. Naming("Still not normal when the load ended", "never_normal"), .. Naming("Lost acknowledged writes", "lost_rows"),
+                .. Naming("Overloaded", "overloaded"), .. Naming("Lost acknowledged writes", "lost_rows"),
             ],
-            Summaries = [table.ConvertAll(row => row[..^4]), table.ConvertAll<string[]>(row => [row[0], .. row[^4..]])],
+            Summaries =
+            [
+                Table([.. Prober.Kinds.Select(kind => $"{kind} p50 (ms)"), "all p99 (ms)", "seen at once", "recall@10"], s =>
+                [
+                    .. Prober.Kinds.Select(kind => Latency(s, Freshness(s, kind, 50))), Latency(s, Freshness(s, null, 99)),
+                    $"{Format(100 * s.FirstHits().Mean()?.Value ?? double.NaN)}%", s.Of("recall").Mean().Cell(),
+                ]),
+                Table(["outage (s)", "worst (s)", "until normal (s)", "lost rows", "anonymous (MB)", "mapped (MB)"], s =>
+                [
+                    OfKills(s, "outage_s", 50).Cell(), OfKills(s, "outage_s", 100).Cell(),
+                    Has(s, "overloaded") ? "overloaded"
+                        : (OfKills(s, "never_normal", 51)?.Value > 0 ? "over " : "") + OfKills(s, "normal_s", 50).Cell(),
+                    $"{s.Of("lost_rows").Sum(lost => lost.Value)}", s.Of("anonymous_mb").Mean().Cell(), s.Of("mapped_mb").Mean().Cell(),
+                ]),
+            ],
         };
 
-        string[] Naming(string text, string metric) => labels.Where((_, i) => setups[i].Of(metric).Exists(s => s.Value > 0)).ToList() switch
+        static bool Has(IEnumerable<Sample> setup, string metric) => setup.Of(metric).Exists(s => s.Value > 0);
+
+        // The latency of an overloaded server is the length of its queue, and grows with the trial.
+        static Estimate? Freshness(IEnumerable<Sample> setup, string? kind, double percent) =>
+            Has(setup, "overloaded") ? null : setup.Of("send_to_found_ms", kind).Percentile(percent);
+
+        static string Latency(IEnumerable<Sample> setup, Estimate? value) => Has(setup, "overloaded") ? "overloaded" : value.Cell();
+
+        List<string[]> Table(string[] header, Func<IEnumerable<Sample>, string[]> cells) =>
+            [["server", .. header], .. setups.Zip(labels, string[] (setup, name) => [name, .. cells(setup)])];
+
+        string[] Naming(string text, string metric) => labels.Where((_, i) => Has(setups[i], metric)).ToList() switch
         {
             [] => [],
             var found => [$"{text}: {string.Join("; ", found)}."],
         };
     }
+
+    private static double MedianOf(IEnumerable<Response> responses) =>
+        Rank([.. responses.Select(r => r.LatencyMs).DefaultIfEmpty().Order()], 50);
 }

@@ -23,6 +23,8 @@ internal sealed class FlushInterval() : Experiment("flush-interval", order: 4)
 
     public override IReadOnlyList<string> Options => Sized;
 
+    public override bool UsesInstruments(RunSettings run) => true;
+
     public override IEnumerable<string> FixedSettings => [Setting];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)

@@ -42,6 +42,9 @@ internal sealed class Ingest() : Experiment("ingest", order: 7)
 
     public override IReadOnlyList<string> Options => [.. Sized, "--queries"];
 
+    /// <summary>Without them, the plot only lacks its marks.</summary>
+    public override bool UsesInstruments(RunSettings run) => run.Builds.Count == 0;
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var seconds = trial.Seconds(trial.Run.IsQuick ? 6 : 24);
@@ -52,7 +55,8 @@ internal sealed class Ingest() : Experiment("ingest", order: 7)
             ["StreamingNode:SegmentRowsMax"] = $"{RowsPerSecond * (trial.Run.IsQuick ? 1.5 : 4)}",
             ["DataCoord:Compaction:Mix:TriggerInterval"] = "00:00:01",
         });
-        (server.Run, var own) = (trial.Run with { Index = trial.Run.Index with { Ef = ef } }, server as OwnServer);
+        server.Run = trial.Run with { Index = trial.Run.Index with { Ef = ef } };
+        var own = UsesInstruments(trial.Run) ? server as OwnServer : null;
         await using (var scratch = await TestCollection.CreateAsync(server, trial.Seed, Workload.Rows, ct))
         {
             await trial.WarmUpAsync(server, round => Load(scratch, new(RowsPerSecond / BatchRows, 0, round)), ct);

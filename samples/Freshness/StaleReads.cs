@@ -24,6 +24,8 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
 
     public override IReadOnlyList<string> Options => Sized;
 
+    public override bool UsesInstruments(RunSettings run) => true;
+
     public override IEnumerable<string> FixedSettings => ["Proxy:GracefulTime"];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)

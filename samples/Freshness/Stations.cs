@@ -20,6 +20,8 @@ internal sealed class Stations() : Experiment("stations", order: 2)
 
     public override IReadOnlyList<string> Options => Sized;
 
+    public override bool UsesInstruments(RunSettings run) => true;
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var server = (OwnServer)await trial.SharedServerAsync(ct);
@@ -74,18 +76,17 @@ internal sealed class Stations() : Experiment("stations", order: 2)
         yield return new Figure(
             "stations",
             "Where one insert's time goes",
-            "Each bar is the median time from the previous station to the named one, on a logarithmic scale. The numbers are those of the "
+            "Each bar is the median time from the previous station to the named one; the scales differ. The numbers are those of the "
             + "tour. \"In a group\" is the wait for the next write to the log, and \"durable\" is that write. \"Searchable\" is timed from "
             + $"\"durable\", because the query node works while the reply travels. The load is {PerSecond} one-row inserts per second.",
             string.Join(" ", setups.Select(Longest)),
             [
-                new("", new("time since the previous station (ms)", IsLog: true), new("") { Categories = steps },
-                    [.. setups.Select(setup => new Bars(setup.Key.Label, steps.ConvertAll(step => setup.Of("step_ms", step).Median()))
-                    {
-                        Color = setup.Key.Backend, Dash = setup.Key.Variant,
-                    })]),
+                .. setups.Select(setup => new Panel(
+                    setup.Key.Label, new("time since the previous station (ms)"), new("") { Categories = steps },
+                    [new Bars("", steps.ConvertAll(step => setup.Of("step_ms", step).Median())) { Color = setup.Key.Backend }])),
             ])
         {
+            Columns = 3,
             Table =
             [
                 ["station, median (ms)", .. setups.Select(setup => setup.Key.Label)],

@@ -58,6 +58,8 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
 
     public override IReadOnlyList<string> Options => [.. Sized, CountsOption];
 
+    public override bool UsesInstruments(RunSettings run) => true;
+
     public override IEnumerable<string> FixedSettings => ["Coordinator:PChannels"];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
@@ -134,7 +136,8 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
         var load = await trial.LoadAsync(new(PerSecond, WarmUpSeconds: 0, trial.Seconds(trial.Run.IsQuick ? 1 : 5)), ProbeAsync, ct);
         var perSecond = (await PriceAsync() - before) / (trial.Clock.Now - start);
         trial.Record(logs, tenants.Count, "send_to_found_ms", load);
-        trial.Record(logs, tenants.Count, "memory_mb", await server.GaugeAsync("dotnet.process.memory.working_set", ct) / 1e6);
+        trial.Record(logs, tenants.Count, "memory_mb", (OperatingSystem.IsLinux() ? server.Usage.ResidentBytes
+            : await server.GaugeAsync("dotnet.process.memory.working_set", ct)) / 1e6);
 
         await server.KillAsync();
         start = trial.Clock.Now;

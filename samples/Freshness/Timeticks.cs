@@ -24,6 +24,8 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
 
     public override IReadOnlyList<string> Options => Sized;
 
+    public override bool UsesInstruments(RunSettings run) => true;
+
     public override IEnumerable<string> FixedSettings => ["StreamingNode:TimeTickPersist", "StreamingNode:TimeTickInterval"];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)

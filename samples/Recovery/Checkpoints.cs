@@ -43,6 +43,8 @@ internal sealed class Checkpoints() : Experiment("checkpoints", order: 3)
 
     public override IReadOnlyList<string> Options => Common;
 
+    public override bool UsesInstruments(RunSettings run) => true;
+
     public override IEnumerable<string> FixedSettings => ["StreamingNode:SegmentRowsMax"];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)

@@ -26,6 +26,8 @@ internal sealed class LostMachine() : Experiment("lost-machine", order: 6)
 
     public override IReadOnlyList<string> Options => [.. Common, RowsOption];
 
+    public override bool UsesInstruments(RunSettings run) => true;
+
     public override IEnumerable<string> FixedSettings => ["MetaType"];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)

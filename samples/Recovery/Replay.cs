@@ -46,6 +46,8 @@ internal sealed class Replay() : Experiment(Key, order: 2)
 
     public override IReadOnlyList<string> Options => [.. Common, RowsOption];
 
+    public override bool UsesInstruments(RunSettings run) => true;
+
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         foreach (var size in trial.Shuffled(Sizes(trial.Run).Distinct()))

@@ -62,6 +62,23 @@ public sealed class BrokenServerTests : IDisposable
     }
 
     [Fact]
+    public void Table_has_the_median_and_the_worst_kill_and_no_latency_of_an_overloaded_server()
+    {
+        List<Sample> samples =
+        [
+            .. ((double[])[3, 9, 1, 2, 4]).Select((seconds, kill) => Of("outage_s", seconds) with { X = kill + 1 }), Of("overloaded", 1),
+            .. Enumerable.Repeat(Of("send_to_found_ms", 8000) with { Series = Prober.Insert }, 20),
+        ];
+
+        var tables = Assert.Single(new Engines().Plot(samples)).Summaries;
+
+        Assert.Equal("overloaded", tables[0][1][1]);
+        Assert.Equal(["peer", "3", "9"], tables[1][1][..3]);
+
+        static Sample Of(string metric, double value) => new("engines", new("peer"), 1, "", 0, metric, value);
+    }
+
+    [Fact]
     public void Latency_is_normal_after_three_good_seconds_of_every_request()
     {
         Assert.Equal(4, Engines.NormalAfter([Seconds(1, 0, 1, 1, 1, 1, 1, 1, 1), Seconds(1, 0, 1, 1, 3, 1, 1, 1, 1)], killed: 1));

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using MiniMilvus.Freshness;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Experiments.Tests;
 
@@ -60,11 +61,26 @@ public sealed class FreshnessProgramTests : IDisposable
         Assert.Contains("Stored data", await File.ReadAllTextAsync(Path.Combine(Folder, "soak.svg")));
     }
 
+    [ConditionalFact<PidNamespace>]
+    public async Task Builds_are_measured_side_by_side_and_named_in_the_report()
+    {
+        var (code, errors) = await RunAsync(
+            "--quick", "--repeats", "1", "--only", "engines,stations", "--rows", "500", "--seconds", "1", "--backends", "container",
+            "--bucket-latency", "1", "--server", $"minimilvus,other={ServerProgram.Own}");
+
+        Assert.True(code == 0, errors);
+        var (record, samples) = RunFiles.Read(Folder, "Freshness");
+        Assert.Equal(["ordinary", "other"], samples.Of("outage_s").Select(s => s.Setup.Variant).Order(StringComparer.Ordinal));
+        Assert.All([.. samples.Of("anonymous_mb"), .. samples.Of("mapped_mb")], s => Assert.InRange(s.Value, 10, 2000));
+        Assert.Contains("stations: skipped, because it cannot run on a shipped server", record.Notes);
+        Assert.Matches(@"server=ordinary\s+\d+\.\d+\.\d+", await File.ReadAllTextAsync(Path.Combine(Folder, "report.html")));
+    }
+
     /// <summary>Under root, PostgreSQL runs as another user, who may be unable to read its installation.</summary>
     [LongFact("redis-server", "pg_config")]
     public async Task Other_engines_keep_their_rows_through_a_runbook()
     {
-        string[] targets = Environment.IsPrivilegedProcess ? ["redis-aof"] : ["redis-aof", "pgvector-standby"];
+        string[] targets = Environment.IsPrivilegedProcess ? ["redis-aof"] : ["redis-aof", "pgvector-standby", "pgvector-remote-apply"];
 
         var (code, errors) = await RunAsync("runbook", "expiry", "--window", "320", "--targets", string.Join(',', targets));
 
@@ -124,7 +140,7 @@ public sealed class FreshnessProgramTests : IDisposable
     [InlineData("--set Proxy:ReadTimeuot=1", "no such setting")]
     [InlineData("--sweep Coordinator:PChannels=1,many", "expected a whole number, found 'many'")]
     [InlineData("--set DataFolder=elsewhere", "the run chooses DataFolder itself")]
-    [InlineData("--backends tape", "expected some of local, bucket, quorum, found 'tape'")]
+    [InlineData("--backends tape", "expected some of local, bucket, quorum, container, found 'tape'")]
     [InlineData("--backends local --only flush-interval", "can run on local")]
     [InlineData("--rates 0", "expected at least 20 rows/s")]
     [InlineData("--only stations --probes 3", "--probes does not apply to stations")]
@@ -133,6 +149,8 @@ public sealed class FreshnessProgramTests : IDisposable
     [InlineData("--sweep Coordinator:PChannels=many runbook", "found 'many'")]
     [InlineData("--index FLAT,M=4", "FLAT has no parameter 'M'")]
     [InlineData("--stop-command true", "need each other")]
+    [InlineData("--server absent", "expected a build of minimilvus in 'absent'")]
+    [InlineData("--server minimilvus --only stations", "--server does not apply to stations")]
     [InlineData("--fast", "--fast")]
     public async Task Bad_option_is_one_line_and_writes_nothing(string arguments, string expected)
     {

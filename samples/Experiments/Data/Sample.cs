@@ -9,7 +9,7 @@ internal sealed record Sample(string Experiment, Setup Setup, int Repeat, string
 
 /// <summary>The server that a sample was measured on.</summary>
 /// <param name="Backend">One of the names in <see cref="Backends"/>, or the label of a target.</param>
-/// <param name="Variant">The swept settings, such as <c>Coordinator:PChannels=4</c>, or the run in a comparison; else empty.</param>
+/// <param name="Variant">One of several builds, swept settings such as <c>Coordinator:PChannels=4</c>, or the run in a comparison.</param>
 internal sealed record Setup(string Backend, string Variant = "")
 {
     public string Label => Variant.Length == 0 ? Backend : $"{Backend}, {Variant}";
@@ -22,13 +22,16 @@ internal static class Backends
     public const string Quorum = "quorum";
     public const string SimulatedBucket = "bucket (simulated)";
     public const string S3Bucket = "bucket (S3)";
+
+    /// <summary>A server on either bucket, with a new process table at each start.</summary>
+    public const string Container = "bucket, in a container";
     public const string External = "external";
     public const string SimulatedDisk = "disk (simulated)";
 
     /// <summary>The order of legends and tables.</summary>
-    public static readonly string[] All = [Local, Quorum, SimulatedBucket, S3Bucket, External, SimulatedDisk];
+    public static readonly string[] All = [Local, Quorum, SimulatedBucket, S3Bucket, External, SimulatedDisk, Container];
 
-    public static bool IsBucket(string backend) => backend is SimulatedBucket or S3Bucket;
+    public static bool IsBucket(string backend) => backend is SimulatedBucket or S3Bucket or Container;
 
     public static bool IsOwn(string backend) => backend is Local or Quorum || IsBucket(backend);
 }

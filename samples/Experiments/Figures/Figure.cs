@@ -61,7 +61,7 @@ internal sealed record Line(string Label, IReadOnlyList<Point> Points) : Mark(La
 /// <summary>Unconnected points.</summary>
 internal sealed record Dots(string Label, IReadOnlyList<Point> Points) : Mark(Label);
 
-/// <summary>Horizontal bars, one for each of the Y axis's categories, with error bars unless they are stacked.</summary>
+/// <summary>Horizontal bars from zero, so the X axis must be linear. Each category has one, with error bars unless it is stacked.</summary>
 internal sealed record Bars(string Label, IReadOnlyList<Estimate?> Values) : Mark(Label);
 
 /// <summary>Vertical lines that mark moments in a timeline.</summary>

@@ -14,7 +14,7 @@ internal sealed class Palette(IReadOnlyList<Mark> marks)
     private static readonly (string Light, string Dark)[] Neutrals =
         [("#ffffff", "#1b1f24"), ("#1d2126", "#e7e5e0"), ("#5f6773", "#9aa2ae"), ("#e9e7e2", "#2f353d"), ("#b3261e", "#f28b7d")];
 
-    /// <summary>The first six belong to <see cref="Backends.All"/>.</summary>
+    /// <summary>The first seven belong to <see cref="Backends.All"/>.</summary>
     private static readonly (string Light, string Dark)[] Hues =
     [
         ("#0067a8", "#56a8f0"), ("#009e73", "#3cc9a0"), ("#d55e00", "#f58a3c"), ("#c1629b", "#e79bc8"), ("#4d5560", "#c3c9d2"),

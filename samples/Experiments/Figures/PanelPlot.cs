@@ -24,7 +24,7 @@ internal sealed class PanelPlot
         _bars = [.. Enumerable.Range(0, panel.Y.Categories.Count).SelectMany(BarsOf)];
         _points = [.. panel.Marks.SelectMany(PointsOf)];
         var times = panel.Marks.OfType<Events>().SelectMany(e => e.Times);
-        _x = new(panel.X, [.. _points.Select(p => p.X), .. times, .. _bars.Select(b => b.End)], isBars: _bars.Count > 0);
+        _x = new(panel.X, [.. _points.Select(p => p.X), .. times, .. _bars.Select(b => b.End)]);
         if (panel.Y.Categories.Count == 0)
         {
             (_y, Height) = (new(panel.Y, _points.Select(p => p.Y)) { Position = AxisPosition.Left }, height);

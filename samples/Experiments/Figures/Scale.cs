@@ -12,8 +12,7 @@ internal sealed class Scale : LinearAxis
     private List<double> _minor = [];
 
     /// <param name="values">They set the range. Their intervals may widen it by a quarter; longer intervals are clipped.</param>
-    /// <param name="isBars">Bars on a logarithmic axis start at a power of ten.</param>
-    public Scale(Axis axis, IEnumerable<Estimate> values, bool isBars = false)
+    public Scale(Axis axis, IEnumerable<Estimate> values)
     {
         (_isLog, Title, TitleFontSize, AxisTitleDistance, MajorTickSize, MinorTickSize) = (axis.IsLog, axis.Label, 13, 9, 4, 2);
         (AxislineStyle, AxislineColor, TicklineColor, TextColor) = (LineStyle.Solid, Palette.Soft, Palette.Soft, Palette.Soft);
@@ -27,7 +26,7 @@ internal sealed class Scale : LinearAxis
         var ends = shown.SelectMany(v => new[] { Place(v.Low), Place(v.High) }).Where(double.IsFinite)
             .Select(end => Math.Clamp(end, _isLog || low < 0 ? low - (span / 4) : 0, high + (span / 4))).Concat([low, high]).ToList();
         var margin = high > low ? span * 0.03 : _isLog ? 0.3 : 1;
-        low = isBars && _isLog ? Math.Floor(low - 0.1) : _isLog || low < 0 ? ends.Min() - margin : 0;
+        low = _isLog || low < 0 ? ends.Min() - margin : 0;
         Minimum = Place(axis.Min ?? double.NaN) is var min && double.IsFinite(min) ? min : low;
         Maximum = Place(axis.Max ?? double.NaN) is var max && double.IsFinite(max) ? max : ends.Max() + margin;
         Maximum = Maximum > Minimum ? Maximum : Minimum + 1;

@@ -115,7 +115,7 @@ internal static class Report
             ("runtime", machine.Runtime), ("seed", run.Seed), ("repeats", run.Repeats), ("quick", run.IsQuick ? "yes" : "no"),
             ("experiments", string.Join(", ", run.Experiments)), ("backends", string.Join(", ", run.Backends)),
             ("warm-up limit (s)", run.WarmUpSecondsMax), ("address", run.Address), ("S3 endpoint", run.S3), ("native server", run.Native),
-            ("simulated bucket latency (ms)", run.Backends.Contains(Backends.SimulatedBucket) ? run.BucketLatencyMs : null),
+            ("simulated bucket latency (ms)", run.SimulatesBucket ? run.BucketLatencyMs : null),
             ("arguments", run.Arguments), ("conditions", record.Conditions),
             .. run.Set.Select(s => ($"--set {s.Key}", s.Value)),
             .. run.Sweep.Select(s => ($"--sweep {s.Key}", string.Join(", ", s.Value))),
@@ -162,9 +162,9 @@ internal static class Report
             yield return $"The warm-up did not stabilize on {string.Join("; ", unstable)}, so the results may include startup costs.";
         }
 
-        if (samples.Exists(s => s.Setup.Backend == Backends.SimulatedBucket))
+        if (samples.Exists(s => Backends.IsBucket(s.Setup.Backend)) && runs.Any(run => run.Settings.SimulatesBucket))
         {
-            var latencies = runs.Where(run => runs.Length == 1 || run.Settings.Backends.Contains(Backends.SimulatedBucket))
+            var latencies = runs.Where(run => runs.Length == 1 || run.Settings.SimulatesBucket)
                 .Select(run => $"{Statistics.Format(run.Settings.BucketLatencyMs)} ms").Distinct();
             yield return "The bucket is simulated: the real object-storage log over a local store, with an injected median latency of "
                 + $"{string.Join(" (A) and ", latencies)}{(latencies.Count() > 1 ? " (B)" : "")} per request.";

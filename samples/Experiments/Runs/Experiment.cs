@@ -48,7 +48,11 @@ internal abstract class Experiment(string name, int order)
     /// <summary>The <c>--vectors</c> to use if no option names any.</summary>
     public virtual Task<string?> FindVectorsAsync(RunSettings run, CancellationToken ct) => Task.FromResult<string?>(null);
 
-    public IEnumerable<string> BackendsOf(RunSettings run) => Select(run.Backends).Where(b => !NeedsCrash || run.CanCrash(b));
+    /// <summary>Whether it traces or delays its server from within. No shipped build has those instruments.</summary>
+    public virtual bool UsesInstruments(RunSettings run) => false;
+
+    public IEnumerable<string> BackendsOf(RunSettings run) =>
+        run.Builds.Count > 0 && UsesInstruments(run) ? [] : Select(run.Backends).Where(b => !NeedsCrash || run.CanCrash(b));
 
     /// <summary>How many of the run's repeats to take part in.</summary>
     public virtual int Repeats(RunSettings run) => run.Repeats;

@@ -66,6 +66,8 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
         var run = await ReadSharedAsync(
             parsed, new() { IsQuick = isQuick, Repeats = isQuick ? 2 : 5, WarmUpSecondsMax = isQuick ? 2 : 40, Experiments = names },
             ("local,bucket,quorum", selected.Max(e => e.DefaultTargets)));
+        Require(run.Builds.Count == 0 || !selected.TrueForAll(e => e.UsesInstruments(run)),
+            $"--server does not apply to {string.Join(", ", names)}, because a shipped server has no instruments; see --native");
         var used = selected.SelectMany(e => e.BackendsOf(run)).ToList();
         var unused = used.Count == 0 ? run.Backends : [.. run.Targets.Keys.Except(used)];
         Require(unused.Count == 0, $"none of the experiments ({string.Join(", ", names)}) can run on {string.Join(" or ", unused)}"

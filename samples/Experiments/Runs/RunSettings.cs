@@ -21,7 +21,7 @@ internal sealed record RunSettings
     /// <summary>The server that <see cref="Experiments.Backends.External"/> stands for.</summary>
     public string? Address { get; init; }
 
-    /// <summary>The path of the native server, or null for the server of this build.</summary>
+    /// <summary>The path of a native build of these experiments, which can run with instruments.</summary>
     public string? Native { get; init; }
 
     /// <summary>The endpoint of <see cref="Experiments.Backends.S3Bucket"/>.</summary>
@@ -59,6 +59,14 @@ internal sealed record RunSettings
     /// <summary>Those of the <see cref="Backends"/> that are not an <see cref="OwnServer"/>.</summary>
     [JsonIgnore]
     public IReadOnlyDictionary<string, TargetSpec> Targets { get; init; } = new Dictionary<string, TargetSpec>();
+
+    /// <summary>The builds of <c>--server</c>.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<ServerBuild> Builds { get; init; } = [];
+
+    /// <summary>Whether the run's buckets are <see cref="SimulatedBucket"/>s.</summary>
+    [JsonIgnore]
+    public bool SimulatesBucket => S3 is null && Backends.Any(MiniMilvus.Experiments.Backends.IsBucket);
 
     [JsonIgnore]
     public VectorSet? Data { get; init; }

@@ -10,7 +10,8 @@ namespace MiniMilvus.Experiments;
 internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experiments, string folder, RunLog log)
 {
     /// <summary>The experiments to measure on one setup in one repeat.</summary>
-    public sealed record Block(int Repeat, Setup Setup, Dictionary<string, string> Settings, IReadOnlyList<Experiment> Experiments);
+    public sealed record Block(
+        int Repeat, Setup Setup, ServerBuild? Build, Dictionary<string, string> Settings, IReadOnlyList<Experiment> Experiments);
 
     /// <summary>Runs the experiments, writes their report to a new folder, and returns the exit code.</summary>
     /// <param name="summarize">Adds the program's own files to that folder.</param>
@@ -46,17 +47,18 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
     {
         var random = new Random(run.Seed);
         var selected = experiments.ToDictionary(e => e, e => e.BackendsOf(run).ToList());
-        var setups = selected.Values.SelectMany(backends => backends).Distinct()
-            .SelectMany(backend => ServerSettings.Variants(run.TakesSettings(backend) ? run : new())
-                .Select(v => (Setup: new Setup(backend, v.Label), v.Settings)))
-            .ToArray();
+        var setups = (from backend in selected.Values.SelectMany(backends => backends).Distinct()
+                      from build in run.Builds.Where(_ => Backends.IsOwn(backend)).DefaultIfEmpty()
+                      from variant in ServerSettings.Variants(run.TakesSettings(backend) ? run : new())
+                      let label = $"{(run.Builds.Count > 1 ? build?.Label : "")} {variant.Label}".Trim()
+                      select (Setup: new Setup(backend, label), Build: build, variant.Settings)).ToArray();
         var blocks = new List<Block>();
         for (var repeat = 1; repeat <= run.Repeats; repeat++)
         {
             random.Shuffle(setups);
             var repeated = experiments.Where(e => repeat <= e.Repeats(run));
             blocks.AddRange(setups.Select(s =>
-                new Block(repeat, s.Setup, s.Settings, [.. repeated.Where(e => selected[e].Contains(s.Setup.Backend))])));
+                new Block(repeat, s.Setup, s.Build, s.Settings, [.. repeated.Where(e => selected[e].Contains(s.Setup.Backend))])));
         }
 
         return blocks;
@@ -67,7 +69,8 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
     {
         foreach (var skipped in experiments.Where(e => !e.BackendsOf(run).Any()))
         {
-            log.Note(skipped.Name, $"skipped, because it cannot run on {string.Join(" or ", run.Backends)}");
+            var obstacle = run.Builds.Count > 0 && skipped.UsesInstruments(run) ? "a shipped server" : string.Join(" or ", run.Backends);
+            log.Note(skipped.Name, $"skipped, because it cannot run on {obstacle}");
         }
 
         foreach (var fewer in experiments.Where(e => run.Given.Contains("--repeats") && e.Repeats(run) < run.Repeats))
@@ -79,7 +82,7 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
         var (done, total, status) = (0, blocks.Sum(b => b.Experiments.Count), RunStatus.Complete);
         foreach (var block in blocks)
         {
-            var servers = new ServerPool(run, block.Setup.Backend, block.Settings, folder, log);
+            var servers = new ServerPool(run, block.Setup.Backend, block.Settings, folder, log) { Build = block.Build };
             foreach (var experiment in block.Experiments)
             {
                 var (name, stage) = ($"{experiment.Name}, {block.Setup.Label}, repeat {block.Repeat}", "");

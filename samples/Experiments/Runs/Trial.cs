@@ -45,7 +45,7 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
     /// <summary>A server that other trials also use, warmed up with writes and searches. The run disposes of it.</summary>
     public async Task<Target> SharedTargetAsync(CancellationToken ct)
     {
-        var server = await servers.SharedAsync(ct);
+        var server = await servers.SharedAsync(experiment, ct);
         if (!(servers.IsSharedStable ??= await WarmUpAsync(server, ct)))
         {
             log.Unstable(experiment, setup);
@@ -69,12 +69,8 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
 
         return isStable;
 
-        async Task<long> CompiledMethodsAsync() => JitInfo.GetCompiledMethodCount() + server switch
-        {
-            OwnServer own => await own.GaugeAsync("dotnet.jit.compiled_methods", ct),
-            Server => (long)(await server.ObserveAsync(ct)).GetValueOrDefault("compiled_methods"),
-            _ => 0,
-        };
+        async Task<long> CompiledMethodsAsync() => JitInfo.GetCompiledMethodCount()
+            + (server is Server ? (long)(await server.ObserveAsync(ct)).GetValueOrDefault("compiled_methods") : 0);
     }
 
     /// <summary>A new server with further settings. The experiment warms it up and disposes of it.</summary>
@@ -85,14 +81,15 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
         var given = run.Set.Keys.Concat(run.Sweep.Keys).ToList();
         given.FindAll(fixedNames.Contains).ForEach(name => log.Note(name, $"does not apply to {experiment.Name}"));
         log.Changed(experiment, settings.ExceptBy(given.Except(fixedNames), s => s.Key).ToDictionary());
-        return servers.StartAsync(settings, fixedNames, ct);
+        return servers.StartAsync(experiment, settings, fixedNames, ct);
     }
 
     public async Task<OwnServer> StartServerAsync(IReadOnlyDictionary<string, string> settings, CancellationToken ct) =>
         (OwnServer)await StartTargetAsync(ct, settings);
 
     /// <summary>A new cluster with two processes of each role. The experiment disposes of it.</summary>
-    public Task<OwnCluster> StartClusterAsync(CancellationToken ct, bool cutsLinks = false) => servers.StartClusterAsync(cutsLinks, ct);
+    public Task<OwnCluster> StartClusterAsync(CancellationToken ct, bool cutsLinks = false) =>
+        servers.StartClusterAsync(experiment, cutsLinks, ct);
 
     /// <param name="stream">Distinguishes loads that run at the same time, which would otherwise send at the same moments.</param>
     public async Task<LoadResult> LoadAsync(Schedule schedule, Func<Request, Task<bool>> send, CancellationToken ct, int stream = 0)

@@ -37,7 +37,7 @@ internal sealed class OwnCluster : Server
     /// <summary>Keeps the metadata in etcd if it is on the PATH. Without <c>--s3</c>, a bucket is a MinIO from the PATH.</summary>
     /// <param name="cutsLinks">Adds the relay, which costs latency. Keeps the flush budget, and adds MinIO to log stores.</param>
     public static async Task<OwnCluster> StartAsync(
-        RunSettings run, string backend, IReadOnlyDictionary<string, string> settings, string parentFolder, bool cutsLinks,
+        RunSettings run, string backend, string program, IReadOnlyDictionary<string, string> settings, string parentFolder, bool cutsLinks,
         CancellationToken ct)
     {
         var (name, port) = ($"data-{Guid.NewGuid():N}", ReservedPorts.Take(ClusterLayout.PortCount + 1));
@@ -55,9 +55,9 @@ internal sealed class OwnCluster : Server
         }
 
         var options = ServerSettings.Parse(all).Options;
-        var server = ServerProgram.Command(run.Native ?? ServerProgram.Own);
+        var server = ServerProgram.Command(program);
         var nodes = new ClusterLayout(options, server, []) { Etcd = ChildProcess.Find("etcd") is null ? null : "", S3 = s3 }.Build();
-        var variables = all.ToDictionary(s => $"MINIMILVUS__{s.Key.Replace(":", "__", StringComparison.Ordinal)}", s => s.Value);
+        var variables = ServerSettings.ToVariables(all);
         nodes = [.. nodes.Select(n => n with { Environment = n.Environment.UnionBy(variables, v => v.Key).ToDictionary() })];
         var cluster = new OwnCluster(options, nodes, cutsLinks) { Run = run };
         try

@@ -11,18 +11,22 @@ namespace MiniMilvus.Experiments;
 
 /// <summary>
 /// A server that the run starts itself, in a child process, with three more for the log stores of a quorum. Unlike an external server, it
-/// can be traced, slowed down and killed. Disposing of it ends the processes and deletes the data.
+/// can be killed, and with instruments also traced and slowed down. Disposing of it ends the processes and deletes the data.
 /// </summary>
 internal sealed class OwnServer : Server
 {
     private const int LogStores = 3;
+    private const string BucketFolder = "bucket";
     private readonly ServerRequest _request;
-    private readonly string? _native;
+    private readonly ServerLaunch _launch;
     private readonly List<ServerProcess> _stores = [], _abandoned = [];
     private ServerProcess? _process;
+    private SimulatedBucket? _bucket;
 
-    private OwnServer(ServerRequest request, string address, string? native)
-        : base(address) => (_request, _native) = (request, native);
+    private OwnServer(ServerRequest request, string address, ServerLaunch launch)
+        : base(address) => (_request, _launch) = (request, launch);
+
+    public bool HasInstruments => _launch.HasInstruments;
 
     public override string Folder => _request.Settings["DataFolder"];
 
@@ -32,12 +36,13 @@ internal sealed class OwnServer : Server
 
     public override ProcessTree Usage => new(Process.Id);
 
-    private bool HasRealBucket => _request.BucketLatencyMs is null && _request.Settings["StorageType"] == "Remote";
+    private bool HasRealBucket => _bucket is null && _request.Settings["StorageType"] == "Remote";
 
     private ServerProcess Process => _process ?? throw new InvalidOperationException("the server is not running");
 
     public static async Task<OwnServer> StartAsync(
-        RunSettings run, string backend, IReadOnlyDictionary<string, string> settings, string parentFolder, CancellationToken ct)
+        RunSettings run, string backend, ServerLaunch launch, IReadOnlyDictionary<string, string> settings, string parentFolder,
+        CancellationToken ct)
     {
         var (name, port) = ($"data-{Guid.NewGuid():N}", ReservedPorts.Take(2));
         var (folder, address) = (Path.Combine(parentFolder, name), $"127.0.0.1:{port}");
@@ -50,16 +55,21 @@ internal sealed class OwnServer : Server
             ["Woodpecker:Storage:Type"] = backend == Backends.Quorum ? "Quorum" : "Default",
         };
         all.TryAdd("LogLevel", "Error");
-        if (backend == Backends.S3Bucket)
+        if (Backends.IsBucket(backend) && run.S3 is not null)
         {
-            UseBucket(all, run.S3!, name);
+            UseBucket(all, run.S3, name);
         }
 
-        var server = new OwnServer(
-            new(all, backend == Backends.SimulatedBucket ? run.BucketLatencyMs : null, run.Seed, []), address, run.Native);
+        var server = new OwnServer(new(all, []), address, launch with { IsContained = backend == Backends.Container });
         (server.Run, server.Metrics) = (run, new($"http://127.0.0.1:{port + 1}/metrics"));
         try
         {
+            if (Backends.IsBucket(backend) && run.S3 is null)
+            {
+                var objects = Directory.CreateDirectory(Path.Combine(folder, BucketFolder)).FullName;
+                (server._bucket = await SimulatedBucket.StartAsync(objects, run.BucketLatencyMs, new(run.Seed), ct)).AddTo(all);
+            }
+
             for (var i = 1; backend == Backends.Quorum && i <= LogStores; i++)
             {
                 var store = new Dictionary<string, string>(all, StringComparer.OrdinalIgnoreCase)
@@ -70,7 +80,7 @@ internal sealed class OwnServer : Server
                     ["HttpPort"] = "0",
                     ["CoordinatorAddress"] = address,
                 };
-                server._stores.Add(new ServerProcess(server._request with { Settings = store }, run.Native));
+                server._stores.Add(new ServerProcess(server._request with { Settings = store }, launch));
             }
 
             await server.RestartAsync([], ct);
@@ -116,7 +126,7 @@ internal sealed class OwnServer : Server
     /// <summary>Leaves only the bucket.</summary>
     public void EraseFolder()
     {
-        foreach (var folder in Directory.CreateDirectory(Folder).GetDirectories().Where(f => f.Name != ServeVerb.BucketFolder))
+        foreach (var folder in Directory.CreateDirectory(Folder).GetDirectories().Where(f => f.Name != BucketFolder))
         {
             folder.Delete(recursive: true);
         }
@@ -129,7 +139,7 @@ internal sealed class OwnServer : Server
     /// <param name="trace">The stations to trace from the start.</param>
     public async Task RestartAsync(Station[] trace, CancellationToken ct)
     {
-        _process = new ServerProcess(_request with { Trace = trace }, _native);
+        _process = new ServerProcess(_request with { Trace = trace }, _launch);
         await _process.ReadyAsync(ct);
     }
 
@@ -153,7 +163,7 @@ internal sealed class OwnServer : Server
     {
         if (!HasRealBucket)
         {
-            var folder = _request.BucketLatencyMs is null ? Folder : Path.Combine(Folder, ServeVerb.BucketFolder);
+            var folder = _bucket is null ? Folder : Path.Combine(Folder, BucketFolder);
             return [.. new FileSystemEnumerable<long>(folder, (ref entry) => entry.Length, new() { RecurseSubdirectories = true })
             {
                 ShouldIncludePredicate = (ref entry) => !entry.IsDirectory,
@@ -174,6 +184,7 @@ internal sealed class OwnServer : Server
         }
 
         ReleasePort();
+        await (_bucket?.DisposeAsync() ?? ValueTask.CompletedTask);
         if (Directory.Exists(Folder))
         {
             Directory.Delete(Folder, recursive: true);

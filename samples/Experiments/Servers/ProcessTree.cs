@@ -7,32 +7,46 @@ internal sealed class ProcessTree(int root)
 {
     private const double TicksPerSecond = 100;
 
+    /// <summary>The process, and then its descendants.</summary>
+    public List<int> Members => MembersOf(root);
+
     /// <summary>Includes children that have exited, such as PostgreSQL's parallel workers. The resolution is 10 ms.</summary>
-    public double CpuSeconds => !OperatingSystem.IsLinux() ? double.NaN : Members(root).Select(id => Read(id, "stat")).Sum(stat =>
+    public double CpuSeconds => !OperatingSystem.IsLinux() ? double.NaN : Members.Select(id => Read(id, "stat")).Sum(stat =>
         stat[(stat.LastIndexOf(')') + 1)..].Split(' ').Skip(12).Take(4).Sum(Number)) / TicksPerSecond;
 
-    /// <summary>Includes mapped files. Memory that several of the processes share counts once.</summary>
-    public double ResidentBytes => !OperatingSystem.IsLinux() ? double.NaN
-        : Members(root) is { Count: > 1 } all ? all.Sum(id => Bytes(id, "smaps_rollup", "Pss:")) : Bytes(root, "status", "VmRSS:");
+    /// <summary>
+    /// The proportional set size, in which a page counts once, however often the processes map it. <c>Mapped</c> pages belong to files, and
+    /// the kernel can drop them. <c>Anonymous</c> ones include shared memory, such as the buffers of PostgreSQL.
+    /// </summary>
+    public (double Anonymous, double Mapped) Memory
+    {
+        get
+        {
+            var rollups = OperatingSystem.IsLinux() ? string.Concat(Members.Select(id => Read(id, "smaps_rollup"))) : null;
+            return (Bytes(rollups, "Pss_Anon:") + Bytes(rollups, "Pss_Shmem:"), Bytes(rollups, "Pss_File:"));
+        }
+    }
 
-    /// <summary>The kernel records a peak only for each process, so callers sample this while there are several.</summary>
-    public double PeakBytes => !OperatingSystem.IsLinux() ? double.NaN : Math.Max(ResidentBytes, Bytes(root, "status", "VmHWM:"));
+    public double ResidentBytes => Memory is var (anonymous, mapped) ? anonymous + mapped : 0;
 
-    public double AnonymousBytes => !OperatingSystem.IsLinux() ? double.NaN : Bytes(root, "status", "RssAnon:");
+    /// <summary>The kernel's peak for the first process, which counts a page once for each of its mappings.</summary>
+    public double PeakBytes => Bytes(OperatingSystem.IsLinux() ? Read(root, "status") : null, "VmHWM:");
 
     public double Descriptors => !OperatingSystem.IsLinux() ? double.NaN : Directory.GetFileSystemEntries($"/proc/{root}/fd").Length;
 
     /// <summary>The bytes passed to write calls. The counter write_bytes would charge a whole folio for each small append.</summary>
-    public double WrittenBytes => !File.Exists($"/proc/{root}/io") ? double.NaN : Members(root).SelectMany(id => Read(id, "io").Split('\n'))
+    public double WrittenBytes => !File.Exists($"/proc/{root}/io") ? double.NaN : Members.SelectMany(id => Read(id, "io").Split('\n'))
         .Sum(line => line.Split(' ') is ["wchar:", var bytes] ? Number(bytes) : 0);
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
-    private List<int> Members(int id) =>
-        [id, .. Read(id, $"task/{id}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries).SelectMany(c => Members((int)Number(c)))];
-
-    private double Bytes(int id, string file, string field) => 1024 * Read(id, file).Split('\n')
+    private static double Bytes(string? text, string field) => text is null ? double.NaN : 1024 * text.Split('\n')
         .Where(line => line.StartsWith(field, StringComparison.Ordinal)).Sum(line => Number(line[field.Length..^"kB".Length]));
+
+    private List<int> MembersOf(int id) =>
+    [
+        id, .. Read(id, $"task/{id}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries).SelectMany(c => MembersOf((int)Number(c))),
+    ];
 
     private string Read(int id, string file)
     {

@@ -5,7 +5,6 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.Host.Cli;
-using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Experiments;
@@ -18,10 +17,7 @@ internal static class ServeVerb
 {
     public const string Name = "serve";
 
-    /// <summary>Holds the simulated bucket, inside the data folder.</summary>
-    public const string BucketFolder = "bucket";
-
-    /// <summary>The entry point of the native build (<c>--native</c>). The nodes of a cluster use the server's own commands.</summary>
+    /// <summary>The entry point of the native build (<c>--native</c>). Without instruments, it has the server's own commands.</summary>
     public static Task<int> Main(string[] args)
     {
         Gen0Size.Enlarge();
@@ -43,11 +39,6 @@ internal static class ServeVerb
             var hooks = new ServerHooks
             {
                 Stations = trace,
-                Bucket = request.BucketLatencyMs is { } latency
-                    ? new SlowObjectStore(
-                        await LocalObjectStore.OpenAsync(new RealDisk(options.DataFolder), BucketFolder, default),
-                        latency, new(request.Seed))
-                    : null,
                 Objects = store => objects = new CountingObjectStore(store),
                 QueryLog = reader => new LaggingReader(reader, lag, Clock.Real),
                 WaitedForLease = wait => leaseWait = wait,

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MiniMilvus.Core.Events;
@@ -8,9 +7,13 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Experiments;
 
-/// <summary>The first line that a child process reads. It is not passed as arguments because settings may hold secrets.</summary>
-/// <param name="BucketLatencyMs">Not null if the bucket is simulated.</param>
-internal sealed record ServerRequest(Dictionary<string, string> Settings, double? BucketLatencyMs, int Seed, Station[] Trace);
+/// <summary>The first line that an instrumented server reads. It is not passed as arguments because settings may hold secrets.</summary>
+internal sealed record ServerRequest(Dictionary<string, string> Settings, Station[] Trace);
+
+/// <summary>How to start a server.</summary>
+/// <param name="Program">A build of minimilvus, or of these experiments if it has instruments.</param>
+/// <param name="IsContained">Whether each process gets a new process table, as in a restarted container.</param>
+internal sealed record ServerLaunch(string Program, bool HasInstruments, bool IsContained = false);
 
 [JsonDerivedType(typeof(Trace), nameof(Trace))]
 [JsonDerivedType(typeof(ReadGauge), nameof(ReadGauge))]
@@ -39,41 +42,77 @@ internal abstract record ServerCommand
 [JsonSerializable(typeof(ObjectRequestTotals))]
 internal sealed partial class ServerJson : JsonSerializerContext;
 
-/// <summary>This program, started again as a server (<see cref="ServeVerb"/>). Commands and replies are lines of JSON.</summary>
+/// <summary>A server in a child process. With instruments (<see cref="ServeVerb"/>), it takes commands as lines of JSON.</summary>
 internal sealed class ServerProcess : IAsyncDisposable
 {
     private static readonly TimeSpan s_replyTimeMax = TimeSpan.FromMinutes(5);
+    private readonly ServerLaunch _launch;
     private readonly BackgroundProcess _server;
 
-    public ServerProcess(ServerRequest request, string? native)
+    public ServerProcess(ServerRequest request, ServerLaunch launch)
     {
-        var program = native is null ? Environment.ProcessPath! : Path.GetFullPath(native);
-        string[] assembly = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [Assembly.GetEntryAssembly()!.Location] : [];
-        var start = new ProcessStartInfo(program, [.. assembly, ServeVerb.Name])
+        var (hasInstruments, container) = (launch.HasInstruments, launch.IsContained ? Container : []);
+        string[] command = [.. container, .. ServerProgram.Command(launch.Program), hasInstruments ? ServeVerb.Name : "run"];
+        var start = new ProcessStartInfo(command[0], command[1..])
         {
-            RedirectStandardInput = true, RedirectStandardOutput = true,
+            RedirectStandardInput = hasInstruments,
+            RedirectStandardOutput = true,
         };
-        _server = new BackgroundProcess("the server", start, linesMax: 0, capturesOutput: false) { KillsDescendants = false };
-        _server.Process.StandardInput.WriteLine(JsonSerializer.Serialize(request));
+        foreach (var (name, value) in ServerSettings.ToVariables(hasInstruments ? [] : request.Settings))
+        {
+            start.Environment[name] = value;
+        }
+
+        _launch = launch;
+        _server = new("the server", start, linesMax: 200, capturesOutput: !hasInstruments) { KillsDescendants = false };
+        if (hasInstruments)
+        {
+            _server.Process.StandardInput.WriteLine(JsonSerializer.Serialize(request));
+        }
     }
 
-    public int Id => _server.Id;
+    /// <summary>The command that runs a program in a new PID namespace. Without privileges, that needs a user namespace too.</summary>
+    public static string[] Container =>
+        ["unshare", .. Environment.IsPrivilegedProcess ? [] : (string[])["--map-root-user"], "--pid", "--mount-proc", "--kill-child"];
+
+    /// <summary>That of the server itself, also in a container.</summary>
+    public int Id => _launch.IsContained ? new ProcessTree(_server.Id).Members[^1] : _server.Id;
 
     public bool HasExited => _server.HasExited;
 
     public bool WasReady { get; private set; }
 
-    public async Task ReadyAsync(CancellationToken ct) => WasReady = await ReadAsync<bool>(ct);
+    public async Task ReadyAsync(CancellationToken ct) => WasReady = _launch.HasInstruments ? await ReadAsync<bool>(ct)
+        : await _server.WaitUntilReadyAsync(BackgroundProcess.ReadyLine.IsMatch, s_replyTimeMax, ct) is not null;
 
     public async Task<T> AskAsync<T>(ServerCommand command, CancellationToken ct)
     {
+        if (!_launch.HasInstruments)
+        {
+            throw new InvalidOperationException($"the experiment must override {nameof(Experiment.UsesInstruments)}");
+        }
+
         await _server.Process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(command).AsMemory(), ct);
         return await ReadAsync<T>(ct);
     }
 
-    public void Signal(string name) => _server.Signal(name);
+    public void Signal(string name)
+    {
+        using var signal = Process.Start("sh", ["-c", $"kill -s {name} {Id} 2>/dev/null"]);
+        signal.WaitForExit();
+    }
 
-    public ValueTask DisposeAsync() => _server.DisposeAsync();
+    /// <summary>As under a container runtime, the server has exited before its successor can start.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_launch.IsContained && !HasExited)
+        {
+            Signal("KILL");
+            await _server.Exited;
+        }
+
+        await _server.DisposeAsync();
+    }
 
     private async Task<T> ReadAsync<T>(CancellationToken ct)
     {

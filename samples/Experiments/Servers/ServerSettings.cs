@@ -40,6 +40,10 @@ internal static class ServerSettings
         return variants.ConvertAll(variant => (string.Join(" ", run.Sweep.Keys.Select(name => $"{name}={variant[name]}")), variant));
     }
 
+    /// <summary>The environment variables that pass settings to a server.</summary>
+    public static Dictionary<string, string> ToVariables(Dictionary<string, string> settings) =>
+        settings.ToDictionary(s => $"MINIMILVUS__{s.Key.Replace(":", "__", StringComparison.Ordinal)}", s => s.Value);
+
     /// <exception cref="MiniMilvusException">An unknown name or an invalid value.</exception>
     public static Settings Parse(IReadOnlyDictionary<string, string> settings) =>
         Settings.Load(settings.ToDictionary(s => s.Key, string? (s) => s.Value), file: null);

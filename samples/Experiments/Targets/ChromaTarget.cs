@@ -98,6 +98,9 @@ internal sealed class ChromaTarget(string folder) : Target(folder)
     protected override async Task ConnectAsync(CancellationToken ct)
     {
         BatchRows = JsonElement.Parse(await _http.GetStringAsync("pre-flight-checks", ct)).GetProperty("max_batch_size").GetInt32();
-        (Name, Configuration) = ("Chroma", "float32; commits every write to SQLite"); // It reports only the version of its API.
+
+        // The server reports only the version of its API.
+        Name = Name.Length > 0 ? Name : $"Chroma (command line {(await RunToolAsync(Program, "--version")).Split(' ')[^1]})";
+        Configuration = "float32; commits every write to SQLite";
     }
 }

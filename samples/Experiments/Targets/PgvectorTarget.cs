@@ -20,12 +20,18 @@ internal sealed class PgvectorTarget(string folder, params string[] settings) : 
     private PgvectorTarget? _standby, _primary;
     private string? _programs;
 
-    /// <summary>Whether reads go to a hot standby with asynchronous streaming replication. Faults hit the primary.</summary>
+    /// <summary>Whether reads go to a hot standby with streaming replication. Faults hit the primary.</summary>
     public bool HasStandby { get; init; }
+
+    /// <summary>Whether a commit waits until the standby has applied it, which corresponds to Strong reads.</summary>
+    public bool WaitsForStandby { get; init; }
+
+    /// <summary>Whether the index has pgvector's own parameters, unless <c>--index</c> is given.</summary>
+    public bool PrefersDefaultIndex { get; init; }
 
     public NpgsqlDataSource Readers => (_standby ?? this)._readers!;
 
-    public override bool MayLag => HasStandby;
+    public override bool MayLag => HasStandby && !WaitsForStandby;
 
     public override double VectorError => 0.002;
 
@@ -35,6 +41,8 @@ internal sealed class PgvectorTarget(string folder, params string[] settings) : 
     /// <summary>PostgreSQL does not run as root.</summary>
     private static string[] AsUser =>
         Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=nobody", "--regid=65534", "--clear-groups"] : [];
+
+    private bool HasDefaultIndex => PrefersDefaultIndex && !Run.Given.Contains("--index");
 
     private string Address => $"Host=127.0.0.1;Port={_port};Username=lab;Database=postgres;SSL Mode=Disable;GSS Encryption Mode=Disable;"
         + $"Timeout={RequestSecondsMax};Command Timeout=0;Maximum Pool Size=16;Max Auto Prepare=20;No Reset On Close=true";
@@ -55,8 +63,15 @@ internal sealed class PgvectorTarget(string folder, params string[] settings) : 
         await base.OpenAsync(ct);
         if (HasStandby && _standby is null)
         {
-            _standby = new(Directory.CreateDirectory($"{Folder}-standby").FullName, settings) { _primary = this };
+            // By default, a standby would keep a restarted primary waiting for up to five seconds.
+            string[] standbySettings = [.. settings, "wal_retrieve_retry_interval=100ms"];
+            _standby = new(Directory.CreateDirectory($"{Folder}-standby").FullName, standbySettings) { _primary = this };
             await _standby.OpenAsync(ct);
+            foreach (var setting in WaitsForStandby ? ["synchronous_standby_names='*'", "synchronous_commit=remote_apply"] : (string[])[])
+            {
+                await QueryAsync(_writers!, $"ALTER SYSTEM SET {setting}", [], ct);
+                await QueryAsync(_writers!, "SELECT pg_reload_conf()", [], ct);
+            }
         }
     }
 
@@ -188,7 +203,8 @@ internal sealed class PgvectorTarget(string folder, params string[] settings) : 
         var version = await QueryAsync(connection, $"{create} SELECT extversion FROM pg_extension WHERE extname = 'vector'", [], ct);
         Name = $"pgvector {version[0][0]}";
         Configuration = $"PostgreSQL {connection.PostgreSqlVersion.Major}, float16; syncs every commit; {string.Join(", ", settings)}"
-            + (HasStandby ? "; reads from an asynchronous hot standby" : "");
+            + (HasDefaultIndex ? "; its default index (m 16, ef_construction 64)" : "")
+            + (!HasStandby ? "" : $"; reads from {(WaitsForStandby ? "a synchronous (remote_apply)" : "an asynchronous")} hot standby");
         var builder = new NpgsqlDataSourceBuilder(Address);
         builder.UseVector();
         (_writers ??= builder.Build()).Clear();
@@ -196,9 +212,10 @@ internal sealed class PgvectorTarget(string folder, params string[] settings) : 
     }
 
     /// <summary>Vectors for the cosine metric have unit length, for which pgvector recommends the inner product.</summary>
-    private static string IndexOf(Table table) => $"CREATE INDEX {table.Name}_hnsw ON {table.Name} USING hnsw "
+    private string IndexOf(Table table) => $"CREATE INDEX {table.Name}_hnsw ON {table.Name} USING hnsw "
         + $"(embedding halfvec_{(table.Metric == SimilarityMetricType.L2 ? "l2" : "ip")}_ops) "
-        + $"WITH (m = {table.Index.Parameters["M"]}, ef_construction = {table.Index.Parameters["efConstruction"]})";
+        + (HasDefaultIndex ? ""
+            : $"WITH (m = {table.Index.Parameters["M"]}, ef_construction = {table.Index.Parameters["efConstruction"]})");
 
     private static async Task<List<object[]>> QueryAsync(NpgsqlDataSource source, string sql, object[] values, CancellationToken ct)
     {

@@ -14,7 +14,7 @@ internal sealed class RedisTarget(string? folder, string[] command, Uri? address
     private readonly ConcurrentStack<RespConnection> _idle = new();
     private readonly string _host = address?.IdnHost ?? "127.0.0.1";
     private readonly int _port = address?.Port ?? ReservedPorts.Take();
-    private bool _isGarnet;
+    private bool _isGarnet, _isLogged;
 
     public override double VectorError => 0.1;
 
@@ -50,9 +50,12 @@ internal sealed class RedisTarget(string? folder, string[] command, Uri? address
         }
     }
 
+    /// <summary>Redis 8.8.0 does not log a VADD that overwrites an element, so a durable update removes the element first.</summary>
     public override async Task<ulong> WriteAsync(Table table, long[] keys, float[][] vectors, bool mayExist, CancellationToken ct)
     {
-        await CallAsync(_writers, [.. keys.Zip(vectors, (key, vector) => Add(table, key, vector, ""))], ct);
+        byte[][] adds = [.. keys.Zip(vectors, (key, vector) => Add(table, key, vector, ""))];
+        await CallAsync(_writers, !(mayExist && _isLogged) ? adds
+            : [Command("MULTI"), .. keys.Select(key => Command($"VREM {table.Name} {key}")), .. adds, Command("EXEC")], ct);
         return 0;
     }
 
@@ -97,10 +100,10 @@ internal sealed class RedisTarget(string? folder, string[] command, Uri? address
         var replies = await CallAsync(
             _readers, [Command("INFO server"), Command("CONFIG GET appendonly"), Command("CONFIG GET appendfsync"), Command("DBSIZE")], ct);
         var info = replies[0].Select(line => line.Split(':')).ToLookup(parts => parts[0], parts => parts[^1]);
-        _isGarnet = info.Contains("garnet_version");
+        (_isGarnet, _isLogged) = (info.Contains("garnet_version"), replies[1] is [_, "yes"]);
         Name = _isGarnet ? $"Garnet {info["garnet_version"].First()}" : $"Redis {info["redis_version"].First()}";
-        Configuration = "vector set, int8; " + (replies[1] is not [_, "yes"] ? "not durable"
-            : replies[2] is [_, "always"] ? "syncs every write (appendfsync always)"
+        Configuration = "vector set, int8; " + (!_isLogged ? "not durable"
+            : replies[2] is [_, "always"] ? "syncs every write (appendfsync always); updates with MULTI, VREM, VADD, EXEC"
             : "logs every write, may sync later");
     }
 

@@ -23,6 +23,7 @@ internal class Server(string address, string? folder = null) : Target(folder)
 
     private readonly ConcurrentDictionary<string, Table> _tables = [];
     private string[] _command = [];
+    private string? _buildName;
 
     public MilvusClient Writer { get; private set; } = Connect(address);
 
@@ -37,8 +38,7 @@ internal class Server(string address, string? folder = null) : Target(folder)
     public static MilvusClient Connect(string address) =>
         MilvusClient.FromEnvironment(address, new MilvusClientOptions { Retry = MilvusRetryPolicy.None });
 
-    /// <param name="program">The minimilvus.dll or native server of any build.</param>
-    public static Server Of(string program, string folder, IEnumerable<KeyValuePair<string, string>> settings)
+    public static Server Of(ServerBuild build, string folder, IEnumerable<KeyValuePair<string, string>> settings)
     {
         var (grpc, http) = (ReservedPorts.Take(), ReservedPorts.Take());
 
@@ -46,7 +46,8 @@ internal class Server(string address, string? folder = null) : Target(folder)
         File.WriteAllText(Path.Combine(folder, "appsettings.json"), System.Text.Json.JsonSerializer.Serialize(settings.ToDictionary()));
         return new($"127.0.0.1:{grpc}", folder)
         {
-            _command = [.. ServerProgram.Command(program), "run", "--data", "data", "--grpc-port", $"{grpc}", "--http-port", $"{http}"],
+            _command = [.. ServerProgram.Command(build.Path), "run", "--data", "data", "--grpc-port", $"{grpc}", "--http-port", $"{http}"],
+            _buildName = build.Name,
             Metrics = new($"http://127.0.0.1:{http}/metrics"),
         };
     }
@@ -164,7 +165,7 @@ internal class Server(string address, string? folder = null) : Target(folder)
         var version = await Reader.GetVersionAsync(ct);
         (Name, Configuration) = Folder is null
             ? ($"Milvus API {version}", "logs every write, syncing unknown")
-            : ("MiniMilvus", "quantized graph, reranked in float32; syncs every write");
+            : ("MiniMilvus", $"{_buildName}; quantized graph, reranked in float32; syncs every write");
         await Reader.ListCollectionsAsync(ct);
         await Task.WhenAll(_tables.Values.Select(table => WaitForLoadAsync(table, ct)));
     }

@@ -14,7 +14,7 @@ internal abstract class Target(string? folder) : IAsyncDisposable
     private static readonly EnumerationOptions s_recursive = new() { RecurseSubdirectories = true };
 
     private BackgroundProcess? _process;
-    private double _cpuBeforeCrashes;
+    private double _cpuBeforeCrashes, _peakBytes;
     private bool _isKilled;
 
     /// <summary>Supplies the vectors and the index of new collections, and the user's stop and start commands.</summary>
@@ -124,11 +124,12 @@ internal abstract class Target(string? folder) : IAsyncDisposable
     public abstract Task DropAsync(Table table, CancellationToken ct);
 
     public virtual Task<Dictionary<string, double>> ObserveAsync(CancellationToken ct) =>
-        Task.FromResult<Dictionary<string, double>>(Usage is not { } usage ? [] : new()
+        Task.FromResult<Dictionary<string, double>>(Usage is not { Memory: var (anonymous, mapped) } usage ? [] : new()
         {
-            ["memory_mb"] = usage.ResidentBytes / 1e6,
-            ["peak_mb"] = usage.PeakBytes / 1e6,
-            ["anonymous_mb"] = usage.AnonymousBytes / 1e6,
+            ["memory_mb"] = (anonymous + mapped) / 1e6,
+            ["peak_mb"] = (_peakBytes = Math.Max(_peakBytes, anonymous + mapped)) / 1e6,
+            ["anonymous_mb"] = anonymous / 1e6,
+            ["mapped_mb"] = mapped / 1e6,
             ["disk_written_mb"] = usage.WrittenBytes / 1e6,
             ["disk_mb"] = new FileSystemEnumerable<long>(Folder!, (ref entry) => entry.Length, s_recursive).Sum() / 1e6,
         });

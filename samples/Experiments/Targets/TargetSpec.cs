@@ -7,8 +7,8 @@ namespace MiniMilvus.Experiments;
 /// <param name="Create">Receives a new folder, and the settings of <c>--set</c> and <c>--sweep</c>.</param>
 internal sealed record TargetSpec(string Label, Func<string, IReadOnlyDictionary<string, string>, Target> Create)
 {
-    public const string Forms = "minimilvus, pgvector, pgvector-standby, redis, redis-aof, garnet, chroma, the minimilvus.dll or native "
-        + "server of another build, http[s]://HOST:PORT (Milvus) or redis://HOST:PORT (Redis or Garnet)";
+    public const string Forms = "minimilvus, pgvector, pgvector-standby, pgvector-remote-apply, redis, redis-aof, garnet, chroma, the "
+        + "minimilvus.dll or native server of another build, http[s]://HOST:PORT (Milvus) or redis://HOST:PORT (Redis or Garnet)";
 
     /// <summary>The data of a default run fits in memory, and searches use the index even on a small table.</summary>
     private static readonly string[] s_postgres = ["shared_buffers=1GB", "maintenance_work_mem=1GB", "enable_seqscan=off", "jit=off"];
@@ -25,14 +25,19 @@ internal sealed record TargetSpec(string Label, Func<string, IReadOnlyDictionary
     public static async Task<TargetSpec> ParseAsync(string text) => text switch
     {
         _ when text.Split('=', 2) is [{ Length: > 0 } label, var rest] => await ParseAsync(rest) with { Label = label },
-        "minimilvus" => Build("MiniMilvus", ServerProgram.Own),
-        "pgvector" or "pgvector-standby" when await PgvectorTarget.FindAsync() is not null =>
-            new(text.Replace('-', ' '), (folder, _) => new PgvectorTarget(folder, s_postgres) { HasStandby = text != "pgvector" }),
+        ServerBuild.Own => Build("MiniMilvus", await ServerBuild.FindAsync(text)),
+        "pgvector" or "pgvector-standby" or "pgvector-remote-apply" when await PgvectorTarget.FindAsync() is not null =>
+            new(text.Replace('-', ' '), (folder, _) => new PgvectorTarget(folder, s_postgres)
+            {
+                HasStandby = text != "pgvector",
+                WaitsForStandby = text == "pgvector-remote-apply",
+                PrefersDefaultIndex = true,
+            }),
         "redis" => Redis("Redis", await RedisTarget.FindAsync(), "--save", "") with { IsDurable = false },
         "redis-aof" => Redis("Redis (AOF)", await RedisTarget.FindAsync(), "--save", "", "--appendonly", "yes", "--appendfsync", "always"),
         "garnet" => Redis("Garnet", Find("garnet-server", null), "--enable-vector-set-preview") with { IsDurable = false },
         "chroma" when ChromaTarget.Program is not null => new("Chroma", (folder, _) => new ChromaTarget(folder)),
-        _ when File.Exists(text) => Build("other build", Path.GetFullPath(text)),
+        _ when File.Exists(text) => Build("other build", await ServerBuild.FindAsync(text)),
         _ when Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri is { Scheme: "http" or "https" or "redis", Port: > 0 } =>
             uri.UserInfo.Length > 0
                 ? throw MiniMilvusException.Invalid("--targets: an address cannot hold credentials; for Milvus, set MILVUS_TOKEN")
@@ -52,8 +57,8 @@ internal sealed record TargetSpec(string Label, Func<string, IReadOnlyDictionary
             ? $"'dotnet tool install -g {name}'."
             : $"'micromamba create -p DIR -c conda-forge {packages}', and put DIR/bin first on the PATH."));
 
-    private static TargetSpec Build(string label, string program) =>
-        new(label, (folder, settings) => Server.Of(program, folder, settings)) { IsMilvus = true };
+    private static TargetSpec Build(string label, ServerBuild build) =>
+        new(label, (folder, settings) => Server.Of(build, folder, settings)) { IsMilvus = true };
 
     private static TargetSpec Redis(string label, params string[] command) =>
         new(label, (folder, _) => new RedisTarget(folder, command)) { NeedsUnitVectors = true };

@@ -7,7 +7,7 @@ internal sealed class SoakExperiment() : Experiment("soak", order: 9)
 
     private static readonly (string Metric, string Label, string Panel, string Unit)[] s_gauges =
     [
-        ("resident_mb", "resident memory", "Memory", "MB"), ("anonymous_mb", "memory without mapped files", "Memory", "MB"),
+        ("mapped_mb", "mapped files", "Memory", "MB"), ("anonymous_mb", "anonymous memory", "Memory", "MB"),
         ("descriptors", "descriptors", "File descriptors", "open"), ("objects", "objects", "Objects", "count"),
         ("stored_mb", "stored data", "Stored data", "MB"),
     ];
@@ -32,7 +32,7 @@ internal sealed class SoakExperiment() : Experiment("soak", order: 9)
         ("series", "the kind of request"),
         ("x", $"minutes since the load began, in {SoakRun.Windows} steps"),
         ("latency_ms", "from when a request was due until its answer was checked"),
-        ("resident_mb, anonymous_mb, descriptors", "of the server's process, on Linux"),
+        ("mapped_mb, anonymous_mb, descriptors", "of the server's process, on Linux"),
         ("objects, stored_mb", "in the bucket, or else in the data folder"),
         ("interrupted_writes", "1 for each write that the final kill left without an answer"),
         ("audited_rows", "the rows of one collection that were checked after the kill"),

@@ -98,7 +98,7 @@ internal sealed class SoakRun(Trial trial, OwnServer server, double seconds)
             var (usage, sizes) = (server.Usage, await server.ObjectSizesAsync(ct));
             (string, double)[] gauges =
             [
-                ("resident_mb", usage.ResidentBytes / 1e6), ("anonymous_mb", usage.AnonymousBytes / 1e6),
+                ("mapped_mb", usage.Memory.Mapped / 1e6), ("anonymous_mb", usage.Memory.Anonymous / 1e6),
                 ("descriptors", usage.Descriptors), ("objects", sizes.Count), ("stored_mb", sizes.Sum() / 1e6),
             ];
             foreach (var (metric, value) in gauges.Where(gauge => !double.IsNaN(gauge.Item2)))
