@@ -36,8 +36,6 @@ internal static partial class HeadlineTables
         new("servers", Vectors, "k 100, recall 0.99, 8 clients: MiniMilvus", "eight clients, recall@100 0.99"),
         new("servers", Vectors, "k 10, recall 0.99, one client: MiniMilvus", "one client, recall@10 0.99"),
         new("servers", Vectors, "MiniMilvus: CPU to load", "CPU to load and index", "Redis", "Redis.*: CPU to load"),
-        new("servers", Vectors, "MiniMilvus: fixed", "memory: fixed cost", "Redis", "Redis.*: fixed"),
-        new("servers", Vectors, "MiniMilvus: memory per row", "memory per row", "Redis", "Redis.*: memory per row"),
         new("embedded", Embedded, "warm search", "embedded: warm search"),
         new("embedded", Embedded, "reopen", "embedded: reopen and first search"),
         new("embedded", Embedded, "recall", "embedded: recall@10"),

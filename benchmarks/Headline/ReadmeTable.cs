@@ -1,72 +1,51 @@
-using System.Globalization;
 using MiniMilvus.Experiments;
 using static MiniMilvus.Benchmarks.Headline.HeadlineTables;
 
 namespace MiniMilvus.Benchmarks.Headline;
 
-/// <summary>Repeats a few figures of <see cref="HeadlineTables"/> and of the comparison of engines as sentences.</summary>
+/// <summary>Repeats a few figures of <see cref="HeadlineTables"/> and of the comparison of engines. The better one is bold.</summary>
 internal static class ReadmeTable
 {
     /// <summary>A smaller difference is within the variation between runs.</summary>
     private const double FactorMin = 1.15;
 
-    // {0} is the smaller figure as a share of the larger one, and {1} is its reciprocal.
-    private const string Cpu = "needs {0:0%} of the CPU time", Memory = "needs {0:0%} of the memory", Speed = "is {1} times as fast";
-
     /// <param name="find">Returns the figure of the row with this pattern.</param>
     public static string Write(Func<string, Comparison> find)
     {
-        return string.Join('\n',
-            "| workload | compared with | result |", "|---|---|---|",
-            Engines(),
-            "| [A million passages](docs/benchmarks.md#a-million-passages), synthetic, with BM25 | no other system | "
-            + $"Loading and indexing take {Alone("^indexed: time")}.<br>A hybrid search needs {Alone("rest, hybrid: CPU")} time.<br>"
-            + $"After a crash, with no file cached, the first answer takes {Alone("^rebooted: time")}. |",
-            Documents("Search for ten texts, filtered to a tenth of the rows", "a tenth"),
-            Documents("Search for ten texts, filtered to one file", "one file"),
-            Line("Search for ten keys",
-                ("With eight clients, ", "k 10, recall 0.99, 8 clients: MiniMilvus", Speed),
-                ("To load and index, ", "MiniMilvus: CPU to load", Cpu),
-                ("As a fixed cost, ", "MiniMilvus: fixed", Memory),
-                ("Per row, ", "MiniMilvus: memory per row", Memory)),
-            Line("Embedded in a program", ("In a search, ", "warm search", Speed), ("From start to first answer, ", "reopen", Speed)));
+        var samples = RunFiles.Read("docs/runs/engines", "Freshness").Samples.ToLookup(sample => sample.Setup);
+        (string Measure, Comparison Figure)[] rows =
+        [
+            ("Insert until a search finds the row", Engines("ms", "ordinary", "pgvector", Freshness)),
+            ("The same", Engines("ms", "ordinary", "Redis (AOF)", Freshness)),
+            ("Outage after `kill -9`, native server", Engines("s", "native", "pgvector", Outage)),
+            ("The same, ordinary build", Engines("s", "ordinary", "pgvector", Outage)),
+            ("Anonymous memory, ordinary build", Engines("MB", "ordinary", "Redis (AOF)", s => s.Of("anonymous_mb").Mean()?.Value)),
+            ("CPU time of a search for ten texts", find("no filter, at rest, metadata index: pgvector")),
+            ("The same, filtered to one file", find("one file, at rest, metadata index: pgvector")),
+            ("Searches per second, eight clients", find("k 10, recall 0.99, 8 clients: MiniMilvus")),
+            ("Searches per CPU second, one client", find("k 10, recall 0.99, one client: MiniMilvus")),
+        ];
+        return string.Join('\n', ["| measure | MiniMilvus | other |", "|---|---:|---:|", .. rows.Select(r => Line(r.Measure, r.Figure))]);
 
-        string Alone(string pattern) => $"{Round(find(pattern).Value)} {find(pattern).Unit}";
-
-        string Documents(string workload, string filter) => Line(workload,
-            ("At rest, ", $"{filter}, at rest, metadata index: pgvector", Cpu),
-            ("While files are replaced, ", $"{filter}, replacing.*pgvector", Cpu));
-
-        string Line(string workload, params (string Condition, string Pattern, string Verb)[] claims) =>
-            $"| {workload} | {find(claims[0].Pattern).Product} | "
-            + $"{string.Join("<br>", claims.Select(claim => Sentence(claim.Condition, find(claim.Pattern), claim.Verb)))} |";
-    }
-
-    private static string Engines()
-    {
-        var samples = RunFiles.Read("docs/runs/engines", "Freshness").Samples.ToLookup(sample => sample.Setup.Backend);
-        return "| [Freshness and recovery](docs/experiments.md#compare-engines), with 100,000 rows | pgvector, Redis | "
-            + $"A search finds an insert after {Figures(" ms", s => s.Of("send_to_found_ms", Prober.Insert).Median())}.<br>"
-            + $"After `kill -9`, writes resume in {Figures(" s", s => s.Of("write_outage_s").Mean())}.<br>"
-            + $"Acknowledged writes lost: {Figures("", s => s.Of("lost_rows").Sum(lost => lost.Value))}. |";
-
-        string Figures(string unit, Func<IEnumerable<Sample>, Estimate?> estimate)
+        Comparison Engines(string unit, string build, string peer, Func<IEnumerable<Sample>, double?> measure)
         {
-            return $"{Of(Backends.Local)}{unit} (pgvector: {Of("pgvector")}, Redis: {Of("Redis (AOF)")})";
+            return new(Of(new(Backends.Local, build)), Of(new(peer)), unit, peer);
 
-            string Of(string backend) =>
-                Round(estimate(samples[backend])?.Value ?? throw new FormatException($"engines: too few samples of '{backend}'"));
+            double Of(Setup setup) => measure(samples[setup]) ?? throw new FormatException($"engines: too few samples of '{setup.Label}'");
         }
     }
 
-    private static string Sentence(string condition, Comparison figure, string verb)
+    private static double? Freshness(IEnumerable<Sample> samples) => samples.Of("send_to_found_ms", Prober.Insert).Median()?.Value;
+
+    private static double? Outage(IEnumerable<Sample> samples) =>
+        samples.Of("outage_s") is { Count: > 0 } kills ? Statistics.Rank([.. kills.Select(s => s.Value).Order()], 50) : null;
+
+    private static string Line(string measure, Comparison figure)
     {
-        var isRate = figure.Unit.EndsWith("/s", StringComparison.Ordinal);
-        var (factor, isOurs) = (Math.Max(figure.Ratio, 1 / figure.Ratio), isRate ? figure.Ratio > 1 : figure.Ratio < 1);
-        var (better, worse) = isOurs ? (figure.Value, figure.Baseline) : (figure.Baseline, figure.Value);
-        var winner = isOurs ? "MiniMilvus" : figure.Product;
-        var verdict = factor < FactorMin ? "both are about equal"
-            : $"**{winner}** {string.Format(CultureInfo.InvariantCulture, verb, 1 / factor, Round(factor, digits: 2))}";
-        return $"{condition}{verdict} ({Round(better)} against {Round(worse)} {figure.Unit.Split(' ')[0]}).";
+        var isRate = figure.Unit.StartsWith("searches", StringComparison.Ordinal);
+        var (unit, advantage) = isRate ? ("", figure.Ratio) : ($" {figure.Unit.Split(' ')[0]}", 1 / figure.Ratio);
+        return $"| {measure} | {Cell(figure.Value, advantage)} | {figure.Product}: {Cell(figure.Baseline, 1 / advantage)} |";
+
+        string Cell(double value, double factor) => factor >= FactorMin ? $"**{Round(value)}{unit}**" : $"{Round(value)}{unit}";
     }
 }

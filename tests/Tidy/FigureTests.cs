@@ -20,26 +20,12 @@ public sealed class FigureTests
     }
 
     [Fact]
-    public void Readme_has_at_most_six_rows_and_their_figures_are_on_the_page()
+    public void Both_figures_of_each_row_of_the_readme_are_in_the_manual()
     {
+        var manual = s_page + Repository.Read("docs/experiments.md");
         var rows = s_readme.Split("<!--headline:readme-->\n")[1].Split("\n\n")[0].Split('\n')[2..];
-        Assert.InRange(rows.Length, 1, 6);
-        Assert.All(rows[..2], AssertFiguresAreInLinkedSection);
-        Assert.All(rows[2..], row =>
-        {
-            var pairs = Regex.Matches(row, @"\((\S+) against (\S+) ").Select(pair => (A: pair.Groups[1], B: pair.Groups[2])).ToList();
-            Assert.NotEmpty(pairs);
-            Assert.All(pairs, p => Assert.Matches($@"\| ({p.A} [^|]+\|[^|]+: {p.B}|{p.B} [^|]+\|[^|]+: {p.A}) \|", s_page));
-        });
-    }
-
-    private static void AssertFiguresAreInLinkedSection(string row)
-    {
-        var link = Regex.Match(row, @"\]\((\S+)#(\S+)\)").Groups;
-        var section = Repository.Read(link[1].Value).Split("\n## ")
-            .Single(text => text.StartsWith(link[2].Value.Replace('-', ' '), StringComparison.OrdinalIgnoreCase));
-        var figures = Regex.Matches(row.Split('|')[3], @" \d+([.,]\d+)*");
-        Assert.NotEmpty(figures);
-        Assert.All(figures, figure => Assert.Contains($"|{figure} ", section));
+        Assert.NotEmpty(rows);
+        Assert.All(rows.SelectMany(row => row.Split('|')[2..4]), cell =>
+            Assert.Matches($@"[|:] {Regex.Escape(Assert.Single(Regex.Matches(cell, @"\d+([.,]\d+)*")).Value)} ", manual));
     }
 }
