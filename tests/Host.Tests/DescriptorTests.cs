@@ -37,10 +37,10 @@ public sealed class DescriptorTests
         string[] arguments = ["run", "--data", Path.Combine(folder.Path, "data"), "--grpc-port", "0", "--http-port", "0"];
         await using (var server = new BackgroundProcess("server", new ProcessStartInfo(command[0], [.. command[1..], .. arguments])
         {
-            // The runtime lists each method that it compiles, which for this library is each method that runs.
+            // The runtime lists each method that it compiles, which without precompiled code is each method that runs.
             Environment =
             {
-                ["DOTNET_ReadyToRun_ExcludeList"] = "Google.Protobuf",
+                ["DOTNET_ReadyToRun"] = "0",
                 ["DOTNET_JitDisasmSummary"] = "1",
                 ["DOTNET_JitStdOutFile"] = compiled,
                 ["MINIMILVUS__Common__Security__AuthorizationEnabled"] = "true",
