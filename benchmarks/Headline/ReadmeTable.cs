@@ -20,6 +20,7 @@ internal static class ReadmeTable
             ("Outage after `kill -9`, native server", Engines("s", "native", "pgvector", Outage)),
             ("The same, ordinary build", Engines("s", "ordinary", "pgvector", Outage)),
             ("Anonymous memory, ordinary build", Engines("MB", "ordinary", "Redis (AOF)", s => s.Of("anonymous_mb").Mean()?.Value)),
+            ("Mapped files in memory", Engines("MB", "ordinary", "Redis (AOF)", s => s.Of("mapped_mb").Mean()?.Value)),
             ("CPU time of a search for ten texts", find("no filter, at rest, metadata index: pgvector")),
             ("The same, filtered to one file", find("one file, at rest, metadata index: pgvector")),
             ("Searches per second, eight clients", find("k 10, recall 0.99, 8 clients: MiniMilvus")),

@@ -184,9 +184,9 @@ internal sealed class Engines() : Experiment("engines", order: 10)
             ],
             Summaries =
             [
-                Table([.. Prober.Kinds.Select(kind => $"{kind} p50 (ms)"), "all p99 (ms)", "seen at once", "recall@10"], s =>
+                Table([.. Prober.Kinds.Select(kind => $"{kind} p50 (ms)"), "all p95 (ms)", "seen at once", "recall@10"], s =>
                 [
-                    .. Prober.Kinds.Select(kind => Latency(s, Freshness(s, kind, 50))), Latency(s, Freshness(s, null, 99)),
+                    .. Prober.Kinds.Select(kind => Latency(s, Freshness(s, kind, 50))), Latency(s, Freshness(s, null, 95)),
                     $"{Format(100 * s.FirstHits().Mean()?.Value ?? double.NaN)}%", s.Of("recall").Mean().Cell(),
                 ]),
                 Table(["outage (s)", "worst (s)", "until normal (s)", "lost rows", "anonymous (MB)", "mapped (MB)"], s =>

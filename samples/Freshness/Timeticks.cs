@@ -67,7 +67,7 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
             + "and is scaled to an hour. A missing bar on the right means that nothing was written.",
             string.Join(" ", setups.Select(Cost)),
             [
-                new("Strong search, p50", new("latency (ms)", IsLog: true), categories,
+                new("Strong search, p50", new("latency (ms)"), categories,
                     BarsOf(samples.Of("ann_search_ms"), Statistics.Median)),
                 new("Written while idle", new("log entries (kB per hour)"), categories, BarsOf(kilobytes, Statistics.Mean)),
             ])
