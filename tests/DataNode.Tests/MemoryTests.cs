@@ -135,21 +135,26 @@ public sealed class MemoryTests
         {
             var (shard, start) = (await world.CreateCollectionAsync(id), world.Log.End);
             segments.Add((shard, await world.CreateSegmentAsync(shard), start));
-            world.Log.Append(shard, World.Insert(shard, segments[^1].Id, [.. Enumerable.Range(0, 10).Select(key => (long)key)]));
+            var rows = segments.Count <= 2 ? 20 : 10; // The largest buffers are evicted first.
+            world.Log.Append(shard, World.Insert(shard, segments[^1].Id, [.. Enumerable.Range(0, rows).Select(key => (long)key)]));
         }
 
         var (doomed, kept, blocker, idle) = (segments[0], segments[1], segments[^1], await world.CreateCollectionAsync(1));
         await using var node = world.Start();
         var inLine = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Life.Hold = what => what.StartsWith("put", StringComparison.Ordinal) ? inLine.Task : Task.CompletedTask;
-        Array.ForEach([blocker, doomed, kept], segment => world.Log.Append(segment.Shard, World.Flush(segment.Shard, segment.Id)));
+        var isBlocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Life.Hold = what =>
+            what.StartsWith("put", StringComparison.Ordinal) && isBlocked.TrySetResult() ? inLine.Task : Task.CompletedTask;
+        world.Log.Append(blocker.Shard, World.Flush(blocker.Shard, blocker.Id));
+        await isBlocked.Task.WaitAsync(TimeSpan.FromMinutes(1)); // It has the only slot, so the next two flushes wait in line.
+        Array.ForEach([doomed, kept], segment => world.Log.Append(segment.Shard, World.Flush(segment.Shard, segment.Id)));
         await world.ManualFlushAsync(idle);
         var dropping = world.View.Current.FindCollection(doomed.Shard.Collection)! with { State = DdlState.Dropping };
         await world.Coordinator.PutAsync(CatalogKeys.Collection(dropping.Id), CatalogCodec.Encode(dropping));
         world.Log.TruncatedUntil = kept.Start;
         inLine.SetResult();
 
-        await world.UntilAsync(s => s.FindSegment(kept.Shard.Collection, kept.Id) is { State: SegmentState.Flushed, Rows: 10 });
+        await world.UntilAsync(s => s.FindSegment(kept.Shard.Collection, kept.Id) is { State: SegmentState.Flushed, Rows: 20 });
         Assert.False(node.Ended.IsCompleted);
     }
 
