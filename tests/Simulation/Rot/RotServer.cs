@@ -194,6 +194,19 @@ internal sealed class RotServer(SimWorld world, RowHistory history)
                 : isNew && attempts++ == 0 ? service.Insert(new() { CollectionName = name, NumRows = count, FieldsData = { fields } }, call)
                 : service.Upsert(new() { CollectionName = name, NumRows = count, FieldsData = { fields } }, call);
         }, m => m.Status);
+
+        // Some seeds have less memory than one request needs. The rows of one shard then exclude those of the other at every retry.
+        if (reply is null && keys.Count > 1 && Failure.Contains("partly applied") && Failure.Contains("expected free memory"))
+        {
+            var isWritten = true;
+            foreach (var key in keys)
+            {
+                isWritten &= await WriteAsync(name, [key], deletes);
+            }
+
+            return isWritten;
+        }
+
         history.Uncertain.UnionWith(reply is null ? keys : []);
         keys.ForEach(key => history.Rows[name].Remove(key));
         (deletes ? [] : rows).ForEach(row => history.Rows[name].Add(row.Key, row.Value));
