@@ -26,19 +26,19 @@ public sealed class EvictionOrderTests
         });
         for (var shard = 0; shard < Shards; shard++)
         {
-            await ReadAsync(world, shard);
+            await LoadAsync(world, shard);
             world.Time.Advance(TimeSpan.FromSeconds(11));
         }
 
-        await AdvanceUntilAsync(world, () => ResidentOf(world).Length < Shards);
-        Assert.Equal([1, Shards], ResidentOf(world).Intersect([1, 2, Shards]));
+        await AdvanceUntilAsync(world, () => ResidentOf(world).Length <= 3);
+        Assert.Equal([1, Shards - 1, Shards], ResidentOf(world));
     }
 
     [Fact]
     public async Task Large_segment_gives_way_to_a_small_one_only_after_a_long_pause()
     {
         await using var world = await StartAsync(s_lazy with { MappingsMax = 5 + s_secondMappings });
-        await ReadAsync(world, 0);
+        await LoadAsync(world, 0);
 
         world.Time.Advance(TimeSpan.FromMinutes(3));
         await ReadAsync(world, 1);
@@ -151,6 +151,17 @@ public sealed class EvictionOrderTests
 
     private static async Task ReadAsync(World world, int shard) => Assert.Equal(
         [shard * LargeRows], await world.KeysAsync(50, change: r => r with { Channels = [world.Channels[shard]], Limit = 1 }));
+
+    /// <summary>
+    /// Reads a cold segment and waits for its load to end. The read can return while the loader still holds the segment, and an eviction
+    /// at that moment frees no space.
+    /// </summary>
+    private static async Task LoadAsync(World world, int shard)
+    {
+        var loads = world.Journal.Count(LazyNode.Promoted);
+        await ReadAsync(world, shard);
+        await world.Journal.WaitAsync(LazyNode.Promoted, loads + 1);
+    }
 
     private static LoadStatus StatusOf(World world) => world.Node.GetLoadStatusAsync(World.Collection, default).AsTask().Result;
 
