@@ -102,7 +102,7 @@ internal sealed class DocumentServer(IObjectStore? bucket) : IAsyncDisposable, I
         options = options with
         {
             StorageType = bucket is null ? StorageType.Local : StorageType.Remote,
-            QueryNode = options.QueryNode with { SearchThreads = 2, GraphStepRows = 2 * Rows, MeasuresRecall = false },
+            QueryNode = options.QueryNode with { SearchThreads = 2, GraphStepRows = 1 << 24, MeasuresRecall = false },
             Woodpecker = options.Woodpecker with { CompactsSegments = false },
         };
         await server.StartAsync(options, new() { Bucket = bucket, Stations = this, ExportsTelemetry = false });
