@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Client.Tests;
 
@@ -9,10 +10,7 @@ public sealed class ReconnectTests
     [Fact]
     public async Task Call_after_a_refused_one_connects_without_waiting_for_a_backoff()
     {
-        var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        var endpoint = (IPEndPoint)listener.LocalEndpoint;
-        listener.Dispose();
+        var endpoint = new IPEndPoint(IPAddress.Loopback, ReservedPorts.Take());
         using var client = new MilvusClient(new Uri($"http://{endpoint}"), new MilvusClientOptions { Retry = new() { MaxAttempts = 1 } });
         var refused = await Assert.ThrowsAsync<RpcException>(() => client.HasCollectionAsync("c"));
         Assert.Equal(StatusCode.Unavailable, refused.StatusCode);
