@@ -7,7 +7,8 @@ namespace MiniMilvus.Experiments;
 internal sealed class TargetOptions
 {
     private readonly Option<string>
-        _backends = Text("--backends", "NAMES", "Where MiniMilvus stores its log: local, bucket, quorum (the default), container"),
+        _backends = Text("--backends", "NAMES",
+            "Where MiniMilvus stores its log: local, bucket, quorum, container (default for experiments: the first three)"),
         _server = Text("--server", "[LABEL=]A,B", "The builds to run on those backends: minimilvus (this one), or the path of a server"),
         _targets = Text("--targets", "[LABEL=]A,B", $"Other servers: {TargetSpec.Forms}"),
         _s3 = Text("--s3", "URL", "Use this S3 endpoint for the bucket instead of simulating one"),

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Host.Cluster;
 using MiniMilvus.Launcher;
 using MiniMilvus.Storage.Objects;
 
@@ -98,8 +99,15 @@ internal sealed class ServerProcess : IAsyncDisposable
 
     public void Signal(string name)
     {
-        using var signal = Process.Start("sh", ["-c", $"kill -s {name} {Id} 2>/dev/null"]);
-        signal.WaitForExit();
+        try
+        {
+            using var server = Process.GetProcessById(Id);
+            ChildProcess.Signal(server, name);
+        }
+        catch (ArgumentException)
+        {
+            // The server has already exited.
+        }
     }
 
     /// <summary>As under a container runtime, the server has exited before its successor can start.</summary>
