@@ -9,7 +9,6 @@ using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.S3;
 using MiniMilvus.Woodpecker;
-using MiniMilvus.Woodpecker.Inspection;
 
 namespace MiniMilvus.Maintenance.Doctor;
 
@@ -180,12 +179,9 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
         var reported = _isUp && AskForFaults is not null ? await AskForFaults(catalog, Add, ct) : [];
         _findings.AddRange(catalog.Faults(reported).Select(Describe));
         Add(NodeFindings.OfFiles(catalog, _isUp));
-        var logs = new List<LogInspection>();
-        await foreach (var log in deployment.Logs.InspectAllAsync(ct))
-        {
-            logs.Add(log);
-        }
 
+        // The logs are compared with the catalog, so both must come from one revision: a channel may have moved since it was read.
+        var logs = await deployment.Logs.InspectAllAsync(known, ct).ToListAsync(ct);
         _findings.AddRange(LogStoreFindings.Of(
             await deployment.LogStores.ListAsync(ct), logs, options.Woodpecker.IsReplicated ? options.Woodpecker.Replicas : 0));
         _findings.AddRange(ChannelFindings.Of(catalog, _isUp, logs.ToDictionary(l => l.Name, l => l.Epoch)));

@@ -64,13 +64,9 @@ public sealed class LogInspector
     /// <summary>Summarizes all logs from one metadata snapshot, skipping any that disappear in the meantime.</summary>
     public async IAsyncEnumerable<LogInspection> InspectAllAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        var snapshot = await _readMetadata(ct);
-        foreach (var name in await ListAsync(snapshot, ct))
+        await foreach (var log in InspectAllAsync(await _readMetadata(ct), ct))
         {
-            if (await TryInspectAsync(name, snapshot, ct) is { } found)
-            {
-                yield return found;
-            }
+            yield return log;
         }
     }
 
@@ -83,6 +79,17 @@ public sealed class LogInspector
     public IAsyncEnumerable<BlockInspection> BlocksAsync(
         LogInspection log, SegmentInspection segment, bool payloads, CancellationToken ct) =>
         RetainedLog.ReadAsync(this, log, segment, payloads, ct).SelectMany(stretch => stretch.Blocks);
+
+    internal async IAsyncEnumerable<LogInspection> InspectAllAsync(MetaRange? snapshot, [EnumeratorCancellation] CancellationToken ct)
+    {
+        foreach (var name in await ListAsync(snapshot, ct))
+        {
+            if (await TryInspectAsync(name, snapshot, ct) is { } found)
+            {
+                yield return found;
+            }
+        }
+    }
 
     internal async ValueTask<LogInspection> InspectAsync(string log, MetaRange? snapshot, CancellationToken ct) =>
         await TryInspectAsync(log, snapshot, ct)
