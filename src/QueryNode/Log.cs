@@ -59,6 +59,12 @@ internal static partial class Log
         "{Channel}: this query node is full and requests reassignment of the shard; growing rows take {Bytes} of {Limit} bytes")]
     public static partial void NodeCrowded(ILogger logger, VChannel channel, long bytes, long limit);
 
+    [LoggerMessage(6043, LogLevel.Information, "{Channel}: requested a seal, because this query node is full")]
+    public static partial void SealRequested(ILogger logger, VChannel channel);
+
+    [LoggerMessage(6044, LogLevel.Warning, "{Channel}: this query node is full, and could not request a seal: {Problem}")]
+    public static partial void SealNotRequested(ILogger logger, VChannel channel, string problem);
+
     [LoggerMessage(6018, LogLevel.Warning, "{Channel}: could not report load progress to the coordinator: {Problem}")]
     public static partial void ReplicaNotReported(ILogger logger, VChannel channel, string problem);
 

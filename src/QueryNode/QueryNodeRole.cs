@@ -85,6 +85,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// <summary>Whether any shard can be read here, including one that has moved and still receives reads.</summary>
     public bool IsServing => _shards.All.Any(s => s.Ready is not null);
 
+    /// <summary>Asks a shard's streaming node to seal its growing segments.</summary>
+    internal Func<VChannel, CancellationToken, ValueTask> RequestSeal { get; init; } =
+        static (_, _) => throw MiniMilvusException.Unavailable("no streaming node is connected");
+
     internal QueryNodeMetrics Metrics => _metrics;
 
     internal IEnumerable<VChannel> FailingShards => _shards.All.Where(s => s.IsFailing).Select(s => s.Channel);
@@ -105,11 +109,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         var node = await _coordinator.RegisterAsync(NodeSession.QueryNode, _options.Address, _options.Labels, ct);
         Volatile.Write(ref _node, _positions.Node = node);
+        var seals = new SealRequests(_shards, RequestSeal, _logger);
         await Concurrently.UntilFirstEndsAsync(stop => // A loop exits only on failure, which then fails the role.
         [
             _parts.Builder.RunAsync(stop), _parts.SavedGraphs.RunAsync(stop), _parts.Postings.RunAsync(stop), _positions.RunAsync(stop),
             new Reclaimer(_shards, _parts, _time).RunAsync(stop), _assignments.RunAsync(node, stop),
-            new ReplicaReporter(node, _catalog, _coordinator, _shards, _parts, _time, _logger).RunAsync(ConnectToPeer, stop),
+            new ReplicaReporter(node, _catalog, _coordinator, _shards, _parts, seals, _time, _logger).RunAsync(ConnectToPeer, stop),
         ], ct);
         ct.ThrowIfCancellationRequested();
     }

@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Dispatch;
@@ -7,7 +9,7 @@ using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Tests;
 
-/// <summary>A query node that has no room for its shards has them given to others (Q8, Q9).</summary>
+/// <summary>A query node that has no room for its shards has them sealed, or given to others (Q8, Q9).</summary>
 public sealed class CrowdedNodeTests : IDisposable
 {
     private const int CaughtUp = 6001;
@@ -17,6 +19,8 @@ public sealed class CrowdedNodeTests : IDisposable
     private MemoryQuota _budget = null!;
     private readonly ManualTime _time = new() { Jumps = true };
     private readonly CancellationTokenSource _stop = new();
+    private readonly ConcurrentQueue<VChannel> _seals = new();
+    private bool _rejectsSeals;
 
     public void Dispose()
     {
@@ -49,6 +53,35 @@ public sealed class CrowdedNodeTests : IDisposable
         await LookAsync(); // What goes gives its bytes back first.
         Assert.Single(world.Coordinator.Commits);
         Assert.False(waits.IsCompleted);
+    }
+
+    [Fact]
+    public async Task Full_node_has_its_largest_shards_sealed_once_each()
+    {
+        await using var world = await World.StartAsync(shards: 4, run: false);
+        world.Insert(1, [.. Enumerable.Range(0, 200)], shard: 0, segment: 1);
+        world.Insert(2, [.. Enumerable.Range(1000, 300)], shard: 1, segment: 2);
+        world.Insert(3, [.. Enumerable.Range(2000, 400)], shard: 2, segment: 3);
+        world.Tick(4);
+        await RunAsync(world, new QueryNodeOptions(), [.. world.Channels.Select(_ => new ShardReplica(Self, ReplicaState.Ready))]);
+        await world.Journal.WaitAsync(CaughtUp, 4);
+        Assert.Empty(await SealsOfNextLookAsync());
+
+        var waits = _budget.ReserveAsync(_budget.BytesMax, _stop.Token).AsTask();
+        _rejectsSeals = true;
+        Assert.Equal([2, 1], await SealsOfNextLookAsync());
+        _rejectsSeals = false;
+        Assert.Equal([2, 1], await SealsOfNextLookAsync());
+        Assert.Equal([0], await SealsOfNextLookAsync());
+        Assert.Empty(await SealsOfNextLookAsync());
+        Assert.False(waits.IsCompleted);
+
+        async Task<List<int>> SealsOfNextLookAsync()
+        {
+            _seals.Clear();
+            await LookAsync();
+            return [.. _seals.Select(shard => world.Channels.IndexOf(shard))];
+        }
     }
 
     [Fact]
@@ -104,8 +137,15 @@ public sealed class CrowdedNodeTests : IDisposable
             world.Catalog, parts, positions);
         shards.Reconcile(world.Catalog.Current, [(World.Collection, world.Channels)]);
         _stop.Token.Register(() => _ = shards.StopAllAsync());
-        _ = new ReplicaReporter(Self, world.Catalog, world.Coordinator, shards, parts, _time, world.Journal)
+        var seals = new SealRequests(shards, SealAsync, world.Journal);
+        _ = new ReplicaReporter(Self, world.Catalog, world.Coordinator, shards, parts, seals, _time, world.Journal)
             .ReportShortagesAsync(_stop.Token);
+    }
+
+    private ValueTask SealAsync(VChannel shard, CancellationToken ct)
+    {
+        _seals.Enqueue(shard);
+        return _rejectsSeals ? throw MiniMilvusException.Unavailable("the log has no owner") : default;
     }
 
     private async Task LookAsync(int times = 1)

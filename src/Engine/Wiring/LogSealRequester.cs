@@ -5,7 +5,7 @@ using MiniMilvus.DataNode.Flush;
 
 namespace MiniMilvus.Engine.Wiring;
 
-/// <summary>The data node's wish to have a shard's growing segments sealed, as a message in the log like a user's Flush.</summary>
+/// <summary>Has a shard's growing segments sealed for a data or query node, by the same log message as a user's Flush.</summary>
 internal sealed class LogSealRequester(IStreamingClient streaming) : ISealRequester
 {
     public async ValueTask RequestSealAsync(VChannel channel, CollectionId collection, CancellationToken ct) =>

@@ -12,7 +12,8 @@ namespace MiniMilvus.QueryNode.Channels;
 /// reports shards that do not fit in memory.
 /// </summary>
 internal sealed class ReplicaReporter(
-    long node, CatalogView catalog, ICoordinator coordinator, ShardRunners shards, ShardParts parts, TimeProvider time, ILogger logger)
+    long node, CatalogView catalog, ICoordinator coordinator, ShardRunners shards, ShardParts parts, SealRequests seals, TimeProvider time,
+    ILogger logger)
 {
     private const int ReportsMax = 16;
 
@@ -60,7 +61,7 @@ internal sealed class ReplicaReporter(
         }
     }
 
-    /// <summary>While a full quota for growing segments blocks the log, asks for one shard at a time to be moved.</summary>
+    /// <summary>While a full quota for growing segments blocks the log, requests seals, and then moves of one shard at a time.</summary>
     public async Task ReportShortagesAsync(CancellationToken ct)
     {
         for (var (blockedChecks, logged) = (0, (ReportReplica?)null); ;)
@@ -76,6 +77,11 @@ internal sealed class ReplicaReporter(
                 }
 
                 (blockedChecks, logged) = (0, report);
+            }
+
+            if (parts.Growing.IsWaitedFor)
+            {
+                await seals.SealLargestAsync(ct);
             }
         }
     }

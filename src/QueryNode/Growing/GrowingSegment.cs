@@ -46,6 +46,9 @@ internal sealed class GrowingSegment : Segment
     public ImmutableArray<GrowingVectors> Vectors => _vectors;
     public bool HasGraphWork => _vectors.Any(v => v.HasWork);
 
+    /// <summary>This node has had the segment sealed. A second request would only seal its small successor.</summary>
+    public bool IsSealRequested { get; set; }
+
     public override bool TryAcquire() => _references.TryAcquire();
 
     public override void Release() => _references.Release();

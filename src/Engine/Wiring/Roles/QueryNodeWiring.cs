@@ -23,6 +23,7 @@ internal sealed record QueryNodeWiring(QueryNodeRole Role, IComputePool Searchin
         cache?.FindObsolete =
             keys => QueryCache.FindObsolete(keys, node.Catalog.Current, node.Time.GetUtcNow() - options.DataCoord.DropTolerance);
         var labels = NodeLabels.Of(Environment.GetEnvironmentVariables());
+        var seals = new LogSealRequester(node.Appender);
         var role = new QueryNodeRole(
             log: process.Hooks.QueryLog(node.QueryReads),
             catalog: node.Catalog,
@@ -37,6 +38,7 @@ internal sealed record QueryNodeWiring(QueryNodeRole Role, IComputePool Searchin
             options: options.QueryNode with { Address = node.SessionAddress, Labels = labels })
         {
             ConnectToPeer = address => new RemoteQueryNode(process.ConnectToNode(address)),
+            RequestSeal = (shard, stop) => seals.RequestSealAsync(shard, shard.Collection, stop),
         };
         if (options.QueryNode.MeasuresRecall)
         {
