@@ -111,6 +111,16 @@ internal sealed class MetadataRepair(RepairSource source)
             return;
         }
 
+        // In a bucket, log compaction may have replaced a segment's blocks with a sealed copy. Recorded as open, it would seem empty.
+        foreach (var open in log.Segments.Where(s => source.Folder is null && s.Number >= last.Number && s.End is null))
+        {
+            var blocks = source.Logs.BlocksAsync(log, open with { State = nameof(LogSegmentState.Active) }, payloads: false, ct);
+            if (!await blocks.AnyAsync(block => block.Verdict == BlockVerdict.Intact, ct))
+            {
+                return;
+            }
+        }
+
         var (changes, epoch) = (new List<MetaOperation>(), last.Epoch);
         foreach (var segment in newer)
         {
