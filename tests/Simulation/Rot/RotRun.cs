@@ -108,7 +108,9 @@ internal sealed class RotRun(int seed)
         {
             LostAppendReplies = 0,
             StepsClock = false,
-            QueryNode = options.QueryNode with { DeferredBytesMin = 0 },
+
+            // The graphs have four times the usual M, and a quantized one alone would exceed the usual quota.
+            QueryNode = options.QueryNode with { DeferredBytesMin = 0, GrowingBytesMax = 4 * options.QueryNode.GrowingBytesMax },
             VariesResidency = _random.Next(4) == 0,
             Proxy = options.Proxy with { ReadTimeout = TimeSpan.FromSeconds(5) },
             StreamingNode = options.StreamingNode with { BacklogBytesMax = 1 << 20, TruncationInterval = TimeSpan.FromSeconds(1) },
