@@ -162,8 +162,15 @@ internal sealed record SimOptions
             },
             Proxy = usual.Proxy with { MessageBytesMax = Pick(700, 1200) },
 
+            // Only a single server creates the default folder, where it also keeps the lock that proves its exit.
+            Cache = new()
+            {
+                Folder = deployment == Deployment.Bucket ? "" : $"{DataFolder}/cache",
+                DiskBytesMax = Pick(0, 256) * 1024,
+                MemoryBytesMax = 16 * 1024,
+            },
+
             // With a bucket, no segment, a few or all of them can be resident.
-            Cache = new() { Folder = $"{DataFolder}/cache", DiskBytesMax = Pick(0, 256) * 1024, MemoryBytesMax = 16 * 1024 },
             QueryNode = deployment == Deployment.Folder ? usual.QueryNode : usual.QueryNode with
             {
                 SegmentIdleTimeout = TimeSpan.FromMilliseconds(Pick(0, 300, 600)), SealedBytesMax = Pick(96, 96, 1024) * 1024,
