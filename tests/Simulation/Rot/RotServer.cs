@@ -113,10 +113,12 @@ internal sealed class RotServer(SimWorld world, RowHistory history)
             return Failure;
         }
 
-        var expected = rows.Select(row => (row.Key, MetricOf(name) == "IP"
+        var possible = rows.SelectMany(row => history.RevivedValuesOf(row.Key).Append(row.Value), (row, v) => (row.Key, Value: v)).ToList();
+        var scores = possible.Select(row => (row.Key, MetricOf(name) == "IP"
             ? query.Zip(Wire.Vector(row.Key, row.Value)).Sum(pair => pair.First * pair.Second)
             : Wire.Distance(query, Wire.Vector(row.Key, row.Value))));
-        if (!expected.ToHashSet().SetEquals((found.Ids?.IntId?.Data ?? []).Zip(found.Scores)))
+        var keys = found.Ids?.IntId?.Data ?? [];
+        if (!keys.Order().SequenceEqual(rows.Keys.Order()) || keys.Zip(found.Scores).Except(scores).Any())
         {
             return $"a search of {name} returned {found.Scores.Count} hits that are not its {rows.Count} rows with their scores";
         }
@@ -126,7 +128,9 @@ internal sealed class RotServer(SimWorld world, RowHistory history)
             var reply = await RetryAsync(
                 $"search {name}", (s, c) => s.Search(Wire.SearchText(name, word, ConsistencyLevel.Strong, 0), c), m => m.Status);
             var holders = rows.Where(row => Wire.Text(row.Key, row.Value).Contains(word)).Select(row => row.Key).ToHashSet();
-            if (reply is null || !holders.SetEquals(reply.Results.Ids?.IntId?.Data ?? []))
+            var hits = reply?.Results.Ids?.IntId?.Data ?? [];
+            var allowed = possible.Where(row => Wire.Text(row.Key, row.Value).Contains(word)).Select(row => row.Key);
+            if (reply is null || !holders.IsSubsetOf(hits) || hits.Except(allowed).Any())
             {
                 return reply is null ? Failure : $"a search of {name} for '{word}' did not return the {holders.Count} rows that have it";
             }

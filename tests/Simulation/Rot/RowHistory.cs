@@ -126,6 +126,14 @@ internal sealed class RowHistory : SimSeams
         return wrong.Count == 0 ? null : $"{wrong.Count} keys of {collection} differ: {string.Join("; ", wrong.Take(4))}";
     }
 
+    /// <summary>The values of a key's rows whose deletes were all announced as lost. A search may find any of these rows.</summary>
+    public IEnumerable<long> RevivedValuesOf(long key) =>
+        from row in _changes
+        where row.Key == key && row.Value is not null
+        let deletes = _changes.Where(c => c.Key == key && c.Value is null && c.Tick > row.Tick).ToList()
+        where deletes.Count > 0 && deletes.TrueForAll(_lostEarlier.Contains)
+        select row.Value!.Value;
+
     /// <summary>Expects these rows from now on. Their announcements excuse no further loss.</summary>
     public void Settle(Dictionary<string, Dictionary<long, long>> served)
     {
