@@ -1,6 +1,8 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
+using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Dispatch;
 using MiniMilvus.QueryNode.Tests.Cold;
 using MiniMilvus.Storage.Catalog;
 
@@ -96,6 +98,29 @@ public sealed class ClosedShardTests
 
         Assert.Equal([0], await waiting);
         await AdvanceUntilStoppedAsync(world, 2);
+    }
+
+    [Fact]
+    public async Task Held_shard_closes_only_after_its_release()
+    {
+        await using var world = await World.StartAsync(run: false);
+        world.Tick(1);
+        var (options, channel) = (new QueryNodeOptions(), world.Channels[0]);
+        var positions = new ReaderPositions(world.Coordinator, world.Catalog, options, world.Time, world.Journal) { Node = 7 };
+        var parts = BareShard.PartsOf(options, world);
+        var log = new LogDispatcher(channel.PChannel, world.Log, options.QueuedBytesMax, _ => { });
+        var shards = new ShardRunners(
+            (shard, reason) => new(shard, reason, log, world.Catalog, parts, positions, world.Time, world.Journal),
+            world.Catalog, parts, positions);
+        shards.Reconcile(world.Catalog.Current, [(World.Collection, world.Channels)]);
+        var runner = shards.Find(channel)!;
+        await LazyNode.UntilAsync(() => runner.IsIdle);
+
+        Assert.True(runner.TryHold());
+        Assert.False(runner.TryClose());
+        runner.Release();
+        await LazyNode.UntilAsync(runner.TryClose);
+        await shards.StopAllAsync();
     }
 
     [Fact]
