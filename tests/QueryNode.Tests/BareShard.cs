@@ -6,6 +6,7 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Dispatch;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
@@ -24,6 +25,18 @@ internal static class BareShard
         new(world?.Catalog!, objects ?? world?.Objects ?? new MemoryObjectStore(), world?.Coordinator!, pool ?? new TestPool(),
             new TestPool(), MemoryBudget.Unbounded, TimeProvider.System, NoStations.Instance, new QueryNodeMetrics(), NullLogger.Instance,
             options);
+
+    /// <summary>Runs the world's shards outside a node. The caller must stop them.</summary>
+    public static ShardRunners RunShards(this ShardParts parts, World world, long node)
+    {
+        var positions = new ReaderPositions(world.Coordinator, world.Catalog, parts.Options, world.Time, world.Journal) { Node = node };
+        var log = new LogDispatcher(world.Channels[0].PChannel, world.Log, parts.Options.QueuedBytesMax, _ => { });
+        var shards = new ShardRunners(
+            (channel, reason) => new(channel, reason, log, world.Catalog, parts, positions, world.Time, world.Journal),
+            world.Catalog, parts, positions);
+        shards.Reconcile(world.Catalog.Current, [(World.Collection, world.Channels)]);
+        return shards;
+    }
 
     public static Task<SealedSegment> LoadAsync(this ShardParts parts, SegmentRecord record) =>
         parts.Loader.LoadAsync(StoredOf(record), [], isPrewarm: false, default);

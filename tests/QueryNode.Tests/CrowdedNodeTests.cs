@@ -4,12 +4,11 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.QueryNode.Channels;
-using MiniMilvus.QueryNode.Dispatch;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Tests;
 
-/// <summary>A query node that has no room for its shards has them sealed, or given to others (Q8, Q9).</summary>
+/// <summary>A query node at its memory limit requests seals, and then the reassignment of its shards (Q8, Q9).</summary>
 public sealed class CrowdedNodeTests : IDisposable
 {
     private const int CaughtUp = 6001;
@@ -128,14 +127,9 @@ public sealed class CrowdedNodeTests : IDisposable
             await world.PutAsync(CatalogKeys.Replicas(channel), CatalogCodec.Encode(new ShardReplicas(channel, [replica])));
         }
 
-        var positions = new ReaderPositions(world.Coordinator, world.Catalog, options, world.Time, world.Journal) { Node = Self };
         var parts = BareShard.PartsOf(options, world);
         _budget = parts.Growing;
-        var log = new LogDispatcher(world.Channels[0].PChannel, world.Log, options.QueuedBytesMax, _ => { });
-        var shards = new ShardRunners(
-            (channel, reason) => new(channel, reason, log, world.Catalog, parts, positions, world.Time, world.Journal),
-            world.Catalog, parts, positions);
-        shards.Reconcile(world.Catalog.Current, [(World.Collection, world.Channels)]);
+        var shards = parts.RunShards(world, Self);
         _stop.Token.Register(() => _ = shards.StopAllAsync());
         var seals = new SealRequests(shards, SealAsync, world.Journal);
         _ = new ReplicaReporter(Self, world.Catalog, world.Coordinator, shards, parts, seals, _time, world.Journal)

@@ -1,8 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
-using MiniMilvus.QueryNode.Channels;
-using MiniMilvus.QueryNode.Dispatch;
 using MiniMilvus.QueryNode.Tests.Cold;
 using MiniMilvus.Storage.Catalog;
 
@@ -105,15 +103,8 @@ public sealed class ClosedShardTests
     {
         await using var world = await World.StartAsync(run: false);
         world.Tick(1);
-        var (options, channel) = (new QueryNodeOptions(), world.Channels[0]);
-        var positions = new ReaderPositions(world.Coordinator, world.Catalog, options, world.Time, world.Journal) { Node = 7 };
-        var parts = BareShard.PartsOf(options, world);
-        var log = new LogDispatcher(channel.PChannel, world.Log, options.QueuedBytesMax, _ => { });
-        var shards = new ShardRunners(
-            (shard, reason) => new(shard, reason, log, world.Catalog, parts, positions, world.Time, world.Journal),
-            world.Catalog, parts, positions);
-        shards.Reconcile(world.Catalog.Current, [(World.Collection, world.Channels)]);
-        var runner = shards.Find(channel)!;
+        var shards = BareShard.PartsOf(new QueryNodeOptions(), world).RunShards(world, node: 7);
+        var runner = Assert.Single(shards.All);
         await LazyNode.UntilAsync(() => runner.IsIdle);
 
         Assert.True(runner.TryHold());
