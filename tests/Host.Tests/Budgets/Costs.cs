@@ -13,6 +13,9 @@ namespace MiniMilvus.Host.Tests.Budgets;
 [CollectionDefinition(nameof(Costs), DisableParallelization = true)]
 public sealed class Costs : IAsyncLifetime
 {
+    // The first requests grow buffers and fill the shared array pool, which keeps one array for each thread that returns one.
+    private const int AllocationSamples = 150;
+
     private readonly Dictionary<string, long> _minimums = [];
 
     public long this[string cost] => _minimums[cost];
@@ -40,7 +43,8 @@ public sealed class Costs : IAsyncLifetime
         await server.StopAsync(); // A restart avoids waiting for the handoff.
         await server.ReplayAsync();
         await MeasureSearchesAsync(server, "sealed");
-        await SampleAsync(8, () => server.InsertAsync(rows: 100), new Counter("bytes allocated per inserted row", Allocated, 100));
+        var counter = new Counter("bytes allocated per inserted row", Allocated, 100);
+        await SampleAsync(AllocationSamples, () => server.InsertAsync(rows: 100), counter);
     }
 
     private async Task MeasureBucketAsync()
@@ -114,11 +118,12 @@ public sealed class Costs : IAsyncLifetime
         foreach (var (kind, request) in Documents.Searches)
         {
             var counter = new Counter($"bytes allocated per {kind} search, {state}", Allocated);
-            await SampleAsync(150, () => server.SearchAsync(request), counter);
+            await SampleAsync(AllocationSamples, () => server.SearchAsync(request), counter);
         }
 
         var hybrid = Documents.HybridSearch;
-        await SampleAsync(150, () => server.SearchAsync(hybrid), new Counter($"bytes allocated per hybrid search, {state}", Allocated));
+        var hybridCounter = new Counter($"bytes allocated per hybrid search, {state}", Allocated);
+        await SampleAsync(AllocationSamples, () => server.SearchAsync(hybrid), hybridCounter);
     }
 
     private async Task MeasureReplayAsync(DocumentServer server, string store, Func<long> bytesRead, params Counter[] others)
