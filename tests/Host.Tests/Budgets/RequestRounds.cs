@@ -17,14 +17,14 @@ internal static class RequestRounds
     private static long Count(InterceptedObjects link, Func<Task> operation)
     {
         var (held, direct, rounds) = (new ConcurrentQueue<TaskCompletionSource>(), link.Intercept, 0L);
-        var (ended, arrivals) = (new TaskCompletionSource(), new SemaphoreSlim(0));
+        var (ended, arrivals) = (new TaskCompletionSource(), new AutoResetEvent(initialState: false));
         link.Intercept = async request =>
         {
             var round = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             if (request.Verb != "delete")
             {
                 held.Enqueue(round);
-                arrivals.Release();
+                arrivals.Set();
                 await Task.WhenAny(round.Task, ended.Task);
             }
 
@@ -51,10 +51,13 @@ internal static class RequestRounds
         return rounds;
     }
 
-    /// <summary>Waits a millisecond for another request, whose arrival shows that the process is not idle.</summary>
-    private static int PollBusyThreads(SemaphoreSlim arrivals)
+    /// <summary>
+    /// Waits a millisecond for another request, whose arrival shows that the process is not idle. A slim semaphore would yield the
+    /// processor many times first, which on a busy machine takes so long that the held requests time out.
+    /// </summary>
+    private static int PollBusyThreads(AutoResetEvent arrivals)
     {
-        if (arrivals.Wait(millisecondsTimeout: 1))
+        if (arrivals.WaitOne(millisecondsTimeout: 1))
         {
             return int.MaxValue;
         }
