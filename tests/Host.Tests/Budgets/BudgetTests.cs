@@ -12,7 +12,7 @@ public sealed class BudgetTests(Costs costs, ITestOutputHelper output) : IClassF
     [ConditionalTheory<ReleaseBuild>]
     [InlineData("bytes allocated per vector search, growing", 68_000)]
     [InlineData("bytes allocated per filtered search, growing", 68_000)]
-    [InlineData("bytes allocated per metadata search, growing", 90_000)]
+    [InlineData("bytes allocated per metadata search, growing", 72_000)]
     [InlineData("bytes allocated per text search, growing", 68_000)]
     [InlineData("bytes allocated per vector search, sealed", 64_000)]
     [InlineData("bytes allocated per filtered search, sealed", 64_000)]
