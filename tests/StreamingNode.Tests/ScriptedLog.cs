@@ -179,7 +179,7 @@ internal sealed class ScriptedLog : IWoodpecker
             PendingAppend[] placed;
             lock (log._lock)
             {
-                placed = [.. entries.Select(Append)];
+                placed = Failure is null ? [.. entries.Select(Append)] : throw Failure; // W2
             }
 
             await (placed.Length > 0 ? log.Told.WaitAsync(ct) : Task.CompletedTask);
