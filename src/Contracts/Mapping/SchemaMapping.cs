@@ -41,12 +41,11 @@ public static class SchemaMapping
                 continue;
             }
 
-#pragma warning disable CS0612 // Old clients set autoID on the schema only.
+            // Old clients set autoID on the schema only.
             fields.Add(ToCore(field, FieldId.FirstUserField.Value + fields.Count, wire.AutoID) with
             {
                 Function = TextFunctions.Of(wire, field),
             });
-#pragma warning restore CS0612
         }
 
         fields.AddRange(wire.StructArrayFields.SelectMany(StructMapping.ToCore));
