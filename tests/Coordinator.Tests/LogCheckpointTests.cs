@@ -83,6 +83,21 @@ public sealed class LogCheckpointTests : IDisposable
     }
 
     [Fact]
+    public async Task Checkpoint_of_a_following_shard_does_not_move_backward_while_the_last_collection_is_dropped()
+    {
+        var shards = await StartAsync(1);
+        await AdvanceAsync(1, to: 5, released: shards);
+        await _role.CommitAsync(new ReportErasure(shards[0], _term, new Timestamp(3)), default); // Stores a record at position 5.
+        await AdvanceAsync(2, to: 9);
+        var seen = new HashSet<long?>();
+        _world.Meta.Before = async _ => seen.Add((await CatalogAsync()).CheckpointOf(shards[0])?.Position.Entry);
+
+        await _role.ExecuteAsync(new DropCollection("default", "c0"), default);
+
+        Assert.Equal([9, null], seen);
+    }
+
+    [Fact]
     public async Task Drop_deletes_the_checkpoint_of_a_held_shard()
     {
         var shards = await StartAsync(2);

@@ -54,8 +54,15 @@ internal sealed class ShardPlacement(DdlContext context, IReadOnlyList<PChannel>
         if (logs.Count > 0)
         {
             // The counts miss a collection whose creation had an unknown outcome, and its shards may rely on the checkpoint.
-            var shards = _shards = Count(await context.Meta.RangeAsync(CatalogKeys.CollectionPrefix, ct));
-            await context.Meta.DeleteAsync(logs.Where(log => shards.GetValueOrDefault(log) == 0).Select(CatalogKeys.LogCheckpoint), ct);
+            var collections = await context.Meta.RangeAsync(CatalogKeys.CollectionPrefix, ct);
+            var shards = _shards = Count(collections);
+            logs.RemoveAll(log => shards.GetValueOrDefault(log) > 0);
+
+            // A shard that is still being dropped may follow the log. Its record goes first, or its old position would apply again (S16).
+            var dropping = collections.Entries.SelectMany(e => CatalogCodec.Collection(e).Channels).Where(c => logs.Contains(c.PChannel));
+            var records = await Task.WhenAll(dropping.Select(c => context.Meta.GetAsync(CatalogKeys.Checkpoint(c), ct).AsTask()));
+            var followers = records.OfType<MetaEntry>().Where(e => CatalogCodec.Checkpoint(e).FollowsLog).Select(e => e.Key);
+            await context.Meta.DeleteAsync(followers.Concat(logs.Select(CatalogKeys.LogCheckpoint)), ct);
         }
     }
 
