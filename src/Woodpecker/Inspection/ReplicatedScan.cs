@@ -40,9 +40,16 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
                         $"log segment {id}: entry {next.Entry} may be on log store {silent.Store}, which cannot be read: {silent.Outage}");
                 }
 
+                var count = ahead is null ? await CountEntriesAsync(ct) - next.Entry : null;
+                if (count <= 0 && next >= request.Confirmed)
+                {
+                    yield break; // The damage is in copies of blocks that another replica has supplied.
+                }
+
                 var reasons = problems.Union(_replicas.Select(replica => replica.Damage).OfType<string>());
                 var problem = string.Join("; ", [$"expected entry {next.Entry}, but no log store has it intact", .. reasons]);
-                yield return BlockInspection.Missing(id.Log, next, problem) with { Number = number, Offset = offset };
+                var missing = BlockInspection.Missing(id.Log, next, problem);
+                yield return missing with { Number = number, Offset = offset, EntryCount = (int)Math.Max(0, count ?? 0) };
                 problems = [];
             }
 
@@ -67,6 +74,27 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
         {
             await replica.DisposeAsync();
         }
+    }
+
+    /// <summary>
+    /// A running store still knows how many entries it has written, whatever has happened to their bytes, and tells the next writer (W5).
+    /// Returns null if too few stores know.
+    /// </summary>
+    private async Task<long?> CountEntriesAsync(CancellationToken ct)
+    {
+        var counts = await Task.WhenAll(set.Stores.Select(store => health.CallAsync(store, bytes: 1, async (s, token) =>
+        {
+            try
+            {
+                var last = await s.LocateAsync(id, long.MaxValue, token);
+                return (await s.ReadAsync(id, last.Offset, 1, token)).End == last.Offset ? last.Entries : (long?)null;
+            }
+            catch (MiniMilvusException e) when (e.Kind != ErrorKind.Unavailable)
+            {
+                return null; // The scan has reported this replica.
+            }
+        }, ct).AsTask()));
+        return counts.Count(count => count is not null) >= set.Size.FenceReplies ? counts.Max() : null;
     }
 
     private sealed class Replica(string store, LocalSegmentScan scan) : IAsyncDisposable

@@ -180,7 +180,7 @@ internal sealed class Replica : IAsyncDisposable
     {
         lock (_lock)
         {
-            return _index.Find(entry);
+            return entry == long.MaxValue && !_isFinished ? new(_entryCount, _ledger.AcceptedEnd) : _index.Find(entry);
         }
     }
 

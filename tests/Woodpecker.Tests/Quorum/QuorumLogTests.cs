@@ -5,6 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
+using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.LogStore;
 using MiniMilvus.Woodpecker.Metadata;
@@ -76,6 +77,41 @@ public sealed partial class QuorumLogTests : IAsyncLifetime
         await TestLog.AppendAsync(writer, 1);
         Assert.InRange((await inspector.InspectAsync(TestLog.Name, default)).FileBytes, before + 1, 2 * before);
         Assert.NotEqual(0, before);
+    }
+
+    /// <summary>D9: an open end would be reported as a loss, even if every entry has been flushed or has an intact copy.</summary>
+    [Theory]
+    [InlineData(3, true)]
+    [InlineData(3, false)]
+    [InlineData(2, true)]
+    public async Task Running_stores_tell_where_a_segment_ends_whose_last_block_is_corrupt(int damaged, bool inHeader)
+    {
+        var (writer, id) = (await OpenAsync(1), new ReplicaId(TestLog.Name, 0));
+        var (start, end) = (await AppendEverywhereAsync(0), await AppendEverywhereAsync(1));
+        for (var store = 0; store < damaged; store++)
+        {
+            Stores.DiskOf(store).Damage(ReplicaPaths.Segment(id), inHeader ? start + 20 : end - 1, 1);
+        }
+
+        var inspector = new LogInspector(null, _objects, Stores, async ct => await Meta.RangeAsync("", ct), s_options, TimeProvider.System);
+        var log = await inspector.InspectAsync(TestLog.Name, default);
+        var gaps = await RetainedLog.ReadAsync(inspector, log, LogPosition.Beginning, default).Where(s => s.IsGap).ToListAsync();
+
+        Assert.Equal(damaged == 3 ? [(1, 1, false)] : [], gaps.Select(gap => (gap.First.Entry, gap.Count, gap.IsOpenEnded)));
+
+        async Task<long> AppendEverywhereAsync(int entry)
+        {
+            await TestLog.AppendAsync(writer, entry);
+            var ends = await Task.WhenAll(Enumerable.Range(0, 3).Select(store => Stores[store].ReadAsync(id, 0, 4096, default).AsTask()));
+            var bytes = ends.MaxBy(replica => replica.End).Bytes[SegmentHeader.Bytes..];
+            for (var store = 0; store < 3; store++)
+            {
+                await Stores[store].CreateAsync(id, epoch: 1, default); // Both calls are idempotent, and one store may lag.
+                await Stores[store].AppendAsync(id, epoch: 1, SegmentHeader.Bytes, bytes, default);
+            }
+
+            return SegmentHeader.Bytes + bytes.Length;
+        }
     }
 
     /// <summary>W5, W6: two hold the entry, the empty one answers and one of the two does not, in every place.</summary>
