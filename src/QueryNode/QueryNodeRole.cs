@@ -143,8 +143,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
         using var held = new HeldShards(_shards, _options.LoadWait, _time);
         var shards = await held.OpenAsync(record, request.Channels, ct);
-        using var view = await OpenViewAsync(record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions,
-            request.IgnoreGrowing, request.Filter, [request.VectorField], isUse: true, ct);
+        using var view = await OpenViewAsync(record, shards, request, [request.VectorField], isUse: true, ct);
         using var segments = ColdRead.Over(view, record, [request.VectorField], request.OutputFields, isUse: true, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         var result = await new SearchJobs(request, record, view, segments, _reads).RunAsync(ct);
@@ -182,8 +181,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         isUse &= request.Addresses.IsEmpty; // The search that found the addresses was the use, and range reads suffice.
         using var held = new HeldShards(_shards, _options.LoadWait, _time);
         var shards = await held.OpenAsync(record, request.Channels, ct);
-        using var view = await OpenViewAsync(record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions,
-            request.IgnoreGrowing, request.Filter, [], isUse, ct);
+        using var view = await OpenViewAsync(record, shards, request, [], isUse, ct);
         using var segments = ColdRead.Over(view, record, [], request.OutputFields, isUse, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
@@ -197,7 +195,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         using var held = new HeldShards(_shards, _options.LoadWait, _time);
         var shards = await held.OpenAsync(await FindLoadedAsync(collection, schemaVersion: 0, ct), channels, ct);
-        return await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, ReadCut.None, ct);
+        return await _safeTimeWaiter.WaitUntilReachedAsync(shards, ReadPoint.AtLeast(guarantee), ct);
     }
 
     public ValueTask<LoadStatus> GetLoadStatusAsync(CollectionId collection, CancellationToken ct)
@@ -260,17 +258,15 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// at a later timestamp, or fails if it requires that exact one (Q7, Q6).
     /// </summary>
     /// <param name="isUse">False if the read must neither load segments nor keep them in memory.</param>
-    private async ValueTask<ReadView> OpenViewAsync(
-        CollectionRecord record, ImmutableArray<LoadedShard> shards, Timestamp guarantee, ReadCut cut, bool isExact,
-        ImmutableArray<PartitionId> partitions, bool ignoreGrowing, string filter, ImmutableArray<FieldId> searched, bool isUse,
-        CancellationToken ct)
+    private async ValueTask<ReadView> OpenViewAsync(CollectionRecord record, ImmutableArray<LoadedShard> shards, IReadRequest request,
+        ImmutableArray<FieldId> searched, bool isUse, CancellationToken ct)
     {
-        isExact |= !cut.IsNone;
+        var point = request.Point;
         for (var began = _parts.Eviction.Now; ;)
         {
-            var reached = await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, cut, ct);
+            var reached = await _safeTimeWaiter.WaitUntilReachedAsync(shards, point, ct);
             var residencyChanged = _parts.ResidencyChanged.Next;
-            var view = Open(isExact ? guarantee : reached, _catalog.Current);
+            var view = Open(point.IsExact ? point.Timestamp : reached, _catalog.Current);
             if (view.IsCatalogStale)
             {
                 view.Dispose();
@@ -305,14 +301,14 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             }
 
             view.Dispose();
-            guarantee = !isExact ? view.Horizon
+            point = !point.IsExact ? ReadPoint.AtLeast(view.Horizon)
                 : throw MiniMilvusException.Unavailable(ErrorReason.NotRetained,
-                    $"snapshot read at {guarantee}: rows deleted up to {view.Horizon} have been purged; retry the read");
+                    $"snapshot read at {point.Timestamp}: rows deleted up to {view.Horizon} have been purged; retry the read");
         }
 
         ReadView Open(Timestamp at, CatalogSnapshot catalog) => ReadView.Of(
-            shards, partitions, ignoreGrowing, at, record.Schema, Compile(filter, record.Schema),
-            TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, cut);
+            shards, request.Partitions, request.IgnoreGrowing, at, record.Schema, Compile(request.Filter, record.Schema),
+            TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, point.Cut);
     }
 
     /// <summary>

@@ -133,7 +133,7 @@ public sealed class FreshnessTests
         LoadedShard[] shards = [.. Enumerable.Range(0, 2).Select(i => BareShard.Of(VChannel.Of(new PChannel("p"), World.Collection, i)))];
         shards[0].SafeTime.AdvanceTo(new Timestamp(now + 30));
         shards[1].SafeTime.AdvanceTo(new Timestamp(now + 10));
-        var pass = gate.WaitUntilReachedAsync([.. shards], new Timestamp(now + 20), Core.Query.ReadCut.None, default).AsTask();
+        var pass = gate.WaitUntilReachedAsync([.. shards], Core.Query.ReadPoint.AtLeast(new Timestamp(now + 20)), default).AsTask();
         Assert.False(pass.IsCompleted, "one shard has not reached the guarantee");
         shards[1].SafeTime.AdvanceTo(new Timestamp(now + 25));
         Assert.Equal(new Timestamp(now + 25), await pass);

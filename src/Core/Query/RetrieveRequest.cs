@@ -4,7 +4,7 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.Core.Query;
 
 /// <summary>A scalar query: rows that pass the filter, ordered by primary key.</summary>
-public sealed record RetrieveRequest
+public sealed record RetrieveRequest : IReadRequest
 {
     public required CollectionId Collection { get; init; }
     public required ImmutableArray<VChannel> Channels { get; init; }
@@ -33,4 +33,6 @@ public sealed record RetrieveRequest
     /// <summary>Return only the number of rows.</summary>
     public bool CountOnly { get; init; }
     public bool IgnoreGrowing { get; init; }
+
+    ReadPoint IReadRequest.Point => new(Guarantee, Cut) { IsExact = IsExact };
 }

@@ -5,7 +5,7 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.Core.Query;
 
 /// <summary>A vector search over some shards of a collection, at a guaranteed timestamp (Q1).</summary>
-public sealed record SearchRequest
+public sealed record SearchRequest : IReadRequest
 {
     public required CollectionId Collection { get; init; }
     public required ImmutableArray<VChannel> Channels { get; init; }
@@ -53,4 +53,6 @@ public sealed record SearchRequest
     public bool IsByElement { get => Options.IsByElement; init => Options = Options with { IsByElement = value }; }
     public bool IsPage { get => Options.IsPage; init => Options = Options with { IsPage = value }; }
     public SearchPlace? After { get => Options.After; init => Options = Options with { After = value }; }
+
+    ReadPoint IReadRequest.Point => new(Guarantee, Cut) { IsExact = IsExact };
 }

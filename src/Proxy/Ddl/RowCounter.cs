@@ -33,16 +33,13 @@ internal sealed class RowCounter(Catalog catalog, ReadTimestampResolver timestam
                 .Sum(s => s.Rows);
         }
 
-        var read = new RetrieveRequest
+        var read = Retriever.RequestFor(collection) with
         {
-            Collection = collection.Id,
-            Channels = collection.Channels,
             Partitions = partition == PartitionId.All ? Catalog.AllPartitions(collection) : Catalog.WithParts(collection, partition),
-            Guarantee = await timestamps.ResolveAsync(ConsistencyRequest.Strong, collection, ct),
             CountOnly = true,
         };
-        var result = await timestamps.ReadAtFloorAsync(ConsistencyRequest.Strong, collection, read.Guarantee,
-            at => retriever.RetrieveAsync(collection, read with { Cut = at.Cut }, ct), ct);
+        var result = await timestamps.ReadAsync(
+            ConsistencyRequest.Strong, collection, snapshot => retriever.RetrieveAsync(collection, read, snapshot, ct), ct);
         return result.Count;
     }
 }

@@ -141,16 +141,15 @@ internal sealed class DeleteHandler(
     {
         var key = collection.Schema.PrimaryKey;
         Retriever.CheckLoaded(collection);
-        var found = await retriever.RetrieveAsync(collection, new RetrieveRequest
+        var read = Retriever.RequestFor(collection) with
         {
-            Collection = collection.Id,
-            Channels = collection.Channels,
             Partitions = partition == PartitionId.All ? Catalog.AllPartitions(collection) : Catalog.WithParts(collection, partition),
             Filter = filter.ToText(),
             OutputFields = [key.Id],
-            Guarantee = await timestamps.ResolveAsync(ConsistencyRequest.Strong, collection, ct),
             Limit = options.UnlimitedRowsMax + 1L,
-        }, ct);
+        };
+        var found = await timestamps.ReadAsync(
+            ConsistencyRequest.ForWrite, collection, snapshot => retriever.RetrieveAsync(collection, read, snapshot, ct), ct);
         var keys = found.Columns.First(c => c.Field == key.Id);
         return keys.Count <= options.UnlimitedRowsMax
             ? (keys, found.Snapshot)

@@ -110,15 +110,14 @@ internal sealed class PartialUpdate(
         CollectionRecord collection, ImmutableArray<PartitionId> parts, Column keys, Func<FieldSchema, bool> reads, CancellationToken ct)
     {
         var values = Enumerable.Range(0, keys.Count).Select(keys.ValueAt).ToImmutableArray();
-        return await retriever.RetrieveAsync(collection, new RetrieveRequest
+        var read = Retriever.RequestFor(collection) with
         {
-            Collection = collection.Id,
-            Channels = collection.Channels,
             Partitions = parts,
             Filter = new InFilter(new FieldOperand(collection.Schema.PrimaryKey), values).ToText(),
             OutputFields = [.. collection.Schema.Fields.Where(f => f.IsPrimaryKey || reads(f)).Select(f => f.Id)],
-            Guarantee = await timestamps.ResolveAsync(ConsistencyRequest.Strong, collection, ct),
-        }, ct);
+        };
+        return await timestamps.ReadAsync(
+            ConsistencyRequest.ForWrite, collection, snapshot => retriever.RetrieveAsync(collection, read, snapshot, ct), ct);
     }
 
     /// <summary>For each key, its index among the stored ones, or -1.</summary>

@@ -17,7 +17,7 @@ internal sealed class OrderedRetriever(Retriever retriever, ProxyOptions options
     /// <param name="read">As without an order. The primary key is among its output fields.</param>
     /// <param name="limit">Null = every row.</param>
     public async ValueTask<RetrieveResult> RetrieveAsync(
-        CollectionRecord collection, RetrieveRequest read, RowOrder order, long? limit, CancellationToken ct)
+        CollectionRecord collection, RetrieveRequest read, RowOrder order, long? limit, ReadSnapshot snapshot, CancellationToken ct)
     {
         var key = collection.Schema.PrimaryKey;
         var all = await retriever.RetrieveAsync(collection, read with
@@ -25,7 +25,7 @@ internal sealed class OrderedRetriever(Retriever retriever, ProxyOptions options
             Offset = 0,
             Limit = options.UnlimitedRowsMax + 1L,
             OutputFields = [.. (limit is null ? read.OutputFields : [key.Id]).Concat(order.Fields).Distinct()],
-        }, ct);
+        }, snapshot, ct);
         if (all.Columns[0].Count > options.UnlimitedRowsMax)
         {
             throw MiniMilvusException.Invalid(
@@ -46,8 +46,7 @@ internal sealed class OrderedRetriever(Retriever retriever, ProxyOptions options
             ? new AndFilter([given, named])
             : named;
         var window = await retriever.RetrieveAsync(
-            collection, read with { Filter = filter.ToText(), Offset = 0, Limit = keys.Count, Guarantee = all.Snapshot, IsExact = true },
-            ct);
+            collection, read with { Filter = filter.ToText(), Offset = 0, Limit = keys.Count }, snapshot, ct);
         var found = window.Columns.First(c => c.Field == key.Id);
         var places = Enumerable.Range(0, found.Count).ToDictionary(row => RowBatch.KeyOf(found, row));
         return Take(window, [.. Enumerable.Range(0, keys.Count).Select(row => places[RowBatch.KeyOf(keys, row)])]);

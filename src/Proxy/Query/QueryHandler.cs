@@ -56,35 +56,30 @@ internal sealed class QueryHandler(Catalog catalog, ReadTimestampResolver timest
         Retriever.CheckLoaded(collection);
         var level = new ConsistencyRequest((ConsistencyLevel)request.ConsistencyLevel, request.GuaranteeTimestamp,
             request.UseDefaultConsistency, parameters.Flag("iterator")) { TravelTimestamp = request.TravelTimestamp };
-        var read = new RetrieveRequest
+        var read = Retriever.RequestFor(collection) with
         {
-            Collection = collection.Id,
-            Channels = collection.Channels,
             Partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp),
             Filter = filter?.ToText() ?? "",
             OutputFields = output?.Ids ?? [],
-            Guarantee = await timestamps.ResolveAsync(level, collection, ct),
             Limit = isCount ? null : limit ?? options.UnlimitedRowsMax + 1L,
             Offset = offset,
             CountOnly = isCount,
             IgnoreGrowing = parameters.Flag("ignore_growing"),
         };
-        var result = await timestamps.ReadAtFloorAsync(level, collection, read.Guarantee, at =>
-        {
-            var partitions = at.HasLeftSnapshot ? Catalog.PartitionsToRead(collection, request.PartitionNames) : read.Partitions;
-            read = read with { Partitions = partitions, Guarantee = at.Guarantee, Cut = at.Cut, IsExact = at.IsExact };
-            return order is null || isCount
-                ? retriever.RetrieveAsync(collection, read, ct)
-                : _ordered.RetrieveAsync(collection, read, order, limit, ct);
-        }, ct);
-        if (level.IsIterator && !level.IsExact
-            && await catalog.PartitionsSinceAsync(collection, request.PartitionNames, read.Partitions, result.Snapshot, ct) is { } more)
-        {
-            read = read with { Partitions = more, Guarantee = result.Snapshot, IsExact = true };
-            result = await retriever.RetrieveAsync(collection, read, ct);
-        }
+        return times.Format(Answer(collection, output, limit, await timestamps.ReadAsync(level, collection, ReadAsync, ct)));
 
-        return times.Format(Answer(collection, output, limit, result));
+        async ValueTask<RetrieveResult> ReadAsync(ReadSnapshot snapshot)
+        {
+            var names = request.PartitionNames;
+            read = snapshot.HasLeftFirstPage ? read with { Partitions = Catalog.PartitionsToRead(collection, names) } : read;
+            var result = order is null || isCount
+                ? await retriever.RetrieveAsync(collection, read, snapshot, ct)
+                : await _ordered.RetrieveAsync(collection, read, order, limit, snapshot, ct);
+            return level is { IsIterator: true, IsExact: false }
+                && await catalog.PartitionsSinceAsync(collection, names, read.Partitions, result.Snapshot, ct) is { } more
+                ? await retriever.RetrieveAsync(collection, read with { Partitions = more }, snapshot, ct)
+                : result;
+        }
     }
 
     private QueryResults Answer(CollectionRecord collection, OutputFields? output, long? limit, RetrieveResult result)

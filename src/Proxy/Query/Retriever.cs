@@ -20,29 +20,33 @@ internal sealed class Retriever(QueryFanOut reader)
         }
     }
 
-    /// <param name="request">Its channels are replaced by those of each query node. The primary key must be among its output fields, unless
-    /// it only counts.</param>
-    public async ValueTask<RetrieveResult> RetrieveAsync(CollectionRecord collection, RetrieveRequest request, CancellationToken ct)
+    /// <summary>A request for all shards. Its timestamp comes from the snapshot that it is read on.</summary>
+    public static RetrieveRequest RequestFor(CollectionRecord collection) =>
+        new() { Collection = collection.Id, Channels = collection.Channels, Guarantee = Timestamp.Zero };
+
+    /// <param name="request">The primary key must be among its output fields, unless it only counts.</param>
+    public async ValueTask<RetrieveResult> RetrieveAsync(
+        CollectionRecord collection, RetrieveRequest request, ReadSnapshot snapshot, CancellationToken ct)
     {
-        var point = new ReadPoint(request.Guarantee, request.IsExact, request.Cut);
         // With several nodes the offset can be taken only after merging.
-        var results = await reader.ReadAsync(collection, point, (target, at, token) =>
+        var results = await reader.ReadAsync(collection, snapshot, new NodeRead<RetrieveResult>((target, at, _, token) =>
         {
             var isWhole = target.Channels.Length == collection.Channels.Length;
             return target.Node.RetrieveAsync(request with
             {
                 Channels = target.Channels,
                 SchemaVersion = collection.Schema.Version,
-                Guarantee = at.Guarantee,
+                Guarantee = at.Timestamp,
                 IsExact = at.IsExact,
+                Cut = at.Cut,
                 Offset = isWhole ? request.Offset : 0,
                 Limit = isWhole ? request.Limit : request.Limit + request.Offset,
             }, token);
-        }, ct);
+        }), ct);
         var merged = request.CountOnly ? new RetrieveResult([], results.Sum(r => r.Count), Earliest(results))
             : results.Length > 1 ? Merge(collection, request, results)
             : results[0];
-        return request.Cut.IsNone ? merged : merged with { Snapshot = request.Guarantee };
+        return snapshot.Point.Cut.IsNone ? merged : merged with { Snapshot = snapshot.Point.Timestamp };
     }
 
     internal static RetrieveResult Merge(CollectionRecord collection, RetrieveRequest request, ImmutableArray<RetrieveResult> results)

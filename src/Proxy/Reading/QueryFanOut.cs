@@ -35,19 +35,19 @@ internal sealed class QueryFanOut(
     private readonly ReplicaReader _replicas = new(router, options, time, new RetryLogger(logger, time));
 
     public async ValueTask<ImmutableArray<T>> ReadAsync<T>(
-        CollectionRecord collection, ReadPoint at, Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<T>> read, CancellationToken ct)
+        CollectionRecord collection, ReadSnapshot snapshot, NodeRead<T> read, CancellationToken ct)
         where T : IReadResult
     {
-        var (guarantee, timeout) = (at.Guarantee, CallerDeadline.ReadTimeout(options, time));
+        var (at, guarantee, timeout) = (snapshot.Point, snapshot.Point.Timestamp, CallerDeadline.ReadTimeout(options, time));
         using var stop = new CancellationTokenSource(timeout, time);
         using var link = ct.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), stop);
         var isReached = guarantee <= Timestamp.Eventually
-            || collection.Channels.All(c => _reached.GetValueOrDefault(c.PChannel) >= at.Cut.At(c, guarantee));
+            || collection.Channels.All(c => _reached.GetValueOrDefault(c.PChannel) >= at.At(c));
         MiniMilvusException? full = null;
         var signals = isReached ? Task.CompletedTask : SignalAsync(collection, guarantee, GiveUp, stop.Token);
         try
         {
-            var reading = _replicas.ReadAsync(collection, at, at.Cut.IsNone ? read : ReadAtCutAsync, stop.Token);
+            var reading = _replicas.ReadAsync(collection, at, at.Cut.IsNone ? read : read with { AskAsync = AskAtCutAsync }, stop.Token);
             if (isReached && guarantee > Timestamp.Eventually && !reading.IsCompleted
                 && await Task.WhenAny(reading, Task.Delay(s_signalDelay, time, stop.Token)) != reading)
             {
@@ -61,7 +61,8 @@ internal sealed class QueryFanOut(
                 Remember(channel.PChannel, reached);
             }
 
-            floors.Raise(collection, new Floor(at.Cut.IsNone ? reached : guarantee, at.Cut));
+            snapshot.Pin(reached);
+            floors.Raise(collection, at.Cut.IsNone ? ReadPoint.AtLeast(reached) : at);
             return ImmutableCollectionsMarshal.AsImmutableArray(results);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
@@ -82,8 +83,8 @@ internal sealed class QueryFanOut(
         }
 
         // A node that ignores the cut returns later rows, which the other reads of the request might not see.
-        async ValueTask<T> ReadAtCutAsync(QueryTarget target, ReadPoint point, CancellationToken token) =>
-            await read(target, point, token) is var result && target.Channels.All(c => result.Snapshot <= point.Cut.At(c, guarantee))
+        async ValueTask<T> AskAtCutAsync(QueryTarget target, ReadPoint point, CorpusStatistics? statistics, CancellationToken token) =>
+            await read.AskAsync(target, point, statistics, token) is var result && target.Channels.All(c => result.Snapshot <= point.At(c))
                 ? result
                 : throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, $"{target.Node} cannot read at confirmed ticks");
     }
@@ -138,11 +139,10 @@ internal sealed class QueryFanOut(
     /// <summary>Waits until the shards reach the guarantee, and returns the tSafe of each.</summary>
     public async Task<Dictionary<VChannel, Timestamp>> ReachAsync(CollectionRecord collection, Timestamp guarantee, CancellationToken ct)
     {
-        var nodes = await ReadAsync<SafeTimes>(collection, new ReadPoint(guarantee, IsExact: true, ReadCut.None), AskAsync, ct);
+        var read = new NodeRead<SafeTimes>(async (target, _, _, token) => new(target.Channels,
+            await Task.WhenAll(target.Channels.Select(c => target.Node.ReachAsync(collection.Id, [c], guarantee, token).AsTask()))));
+        var nodes = await ReadAsync(collection, new ReadSnapshot(ReadPoint.Exactly(guarantee)), read, ct);
         return nodes.SelectMany(node => node.Shards.Zip(node.Ticks)).ToDictionary();
-
-        async ValueTask<SafeTimes> AskAsync(QueryTarget target, ReadPoint _, CancellationToken token) => new(target.Channels,
-            await Task.WhenAll(target.Channels.Select(c => target.Node.ReachAsync(collection.Id, [c], guarantee, token).AsTask())));
     }
 
     /// <summary>

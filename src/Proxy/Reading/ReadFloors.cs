@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Query;
@@ -22,11 +21,11 @@ namespace MiniMilvus.Proxy.Reading;
 /// <summary>Remembers the floor of each collection: how far the reads through this proxy have seen each of its shards (Q1).</summary>
 internal sealed class ReadFloors(CatalogView catalog)
 {
-    private readonly ConcurrentDictionary<CollectionId, Floor> _floors = [];
+    private readonly ConcurrentDictionary<CollectionId, ReadPoint> _floors = [];
 
-    public Floor Of(CollectionRecord collection) => _floors.GetValueOrDefault(collection.Id) ?? new(Timestamp.Zero, ReadCut.None);
+    public ReadPoint Of(CollectionRecord collection) => _floors.GetValueOrDefault(collection.Id, ReadPoint.AtLeast(Timestamp.Zero));
 
-    public void Raise(CollectionRecord collection, Floor read)
+    public void Raise(CollectionRecord collection, ReadPoint read)
     {
         if (!_floors.ContainsKey(collection.Id) && _floors.Count > 2 * catalog.Current.Collections.Count)
         {
@@ -44,24 +43,4 @@ internal sealed class ReadFloors(CatalogView catalog)
 
     /// <summary>Whether the next read may go to a replica that is behind the floor.</summary>
     public bool IsReplicated(CollectionRecord collection) => collection.Channels.Any(c => catalog.Current.ReplicasOf(c).Length > 1);
-}
-
-/// <summary>A timestamp for each shard: <paramref name="Latest"/>, or an earlier one for the shards in the cut.</summary>
-internal sealed record Floor(Timestamp Latest, ReadCut Cut)
-{
-    public Timestamp At(VChannel shard) => Cut.At(shard, Latest);
-
-    public Floor Max(Floor other, CollectionRecord collection)
-    {
-        var latest = Timestamp.Later(Latest, other.Latest);
-        if (Cut.IsNone && other.Cut.IsNone)
-        {
-            return new(latest, ReadCut.None);
-        }
-
-        var ticks = collection.Channels.Select(c => KeyValuePair.Create(c, Timestamp.Later(At(c), other.At(c)))).ToList();
-        // Rows expire as of the latest timestamp. Otherwise it need not exceed those of the shards, and a single shard needs no cut.
-        latest = TimeToLive.Of(collection) is null ? ticks.Max(t => t.Value) : latest;
-        return new(latest, new ReadCut(ticks.Where(t => t.Value < latest).ToImmutableDictionary()));
-    }
 }

@@ -14,6 +14,12 @@ internal readonly record struct ConsistencyRequest(ConsistencyLevel Level, ulong
 {
     public static readonly ConsistencyRequest Strong = new(ConsistencyLevel.Strong, 0, false);
 
+    /// <summary>For the read on which a write depends.</summary>
+    public static readonly ConsistencyRequest ForWrite = Strong with { NeedsOneTimestamp = true };
+
+    /// <summary>Whether the caller passes the read point on as a timestamp, which rules out a cut.</summary>
+    public bool NeedsOneTimestamp { get => field || IsIterator; init; }
+
     /// <summary>The request's travel_timestamp: read the collection as it was at that time. 0 = the present.</summary>
     public ulong TravelTimestamp { get; init; }
 
@@ -28,14 +34,6 @@ internal readonly record struct ConsistencyRequest(ConsistencyLevel Level, ulong
         : null;
 }
 
-/// <summary>The point in time of one attempt at a request.</summary>
-/// <param name="IsExact">Whether the client has fixed the timestamp.</param>
-internal readonly record struct ReadAttempt(Timestamp Guarantee, ReadCut Cut, bool IsExact)
-{
-    /// <summary>Whether an iterator has fallen back to the present. It must then include everything imported since (S12).</summary>
-    public bool HasLeftSnapshot { get; init; }
-}
-
 /// <summary>
 /// Chooses the guarantee timestamp of a read by Milvus's rules. The consistency level is the request's, or the collection's if the request
 /// asks for the default. Without a level, the timestamps 0, 1 and 2 mean Strong, Eventually and Bounded. Strong takes a fresh timestamp
@@ -45,6 +43,7 @@ internal sealed class ReadTimestampResolver(
     ITimestampOracle oracle, QueryFanOut reader, ReadFloors floors, ProxyOptions options, TimeProvider time)
 {
     public const ulong BoundedMark = 2;
+    private const int AttemptsMax = 4;
     private readonly OracleClock _clock = new(oracle, time);
 
     public async ValueTask<Timestamp> ResolveAsync(ConsistencyRequest request, CollectionRecord collection, CancellationToken ct)
@@ -82,82 +81,77 @@ internal sealed class ReadTimestampResolver(
             (at, p) => p.Id.IsPart && p.State == DdlState.Created ? Timestamp.Later(at, p.CreatedAt) : at);
     }
 
-    /// <summary>
-    /// Runs all reads of a request at its floor: exactly there if the floor has a cut or the request is exact, otherwise there or later
-    /// (Q1). If a compaction has passed that point (Q7), the request is retried once at a later one.
-    /// </summary>
+    public async ValueTask<T> ReadAsync<T>(
+        ConsistencyRequest request, CollectionRecord collection, Func<ReadSnapshot, ValueTask<T>> read, CancellationToken ct) =>
+        await ReadAsync(request, collection, await ResolveAsync(request, collection, ct), read, ct);
+
+    /// <summary>Runs all reads of a request on one snapshot, at or above its floor (Q1). No other place repeats a request.</summary>
     /// <param name="guarantee">The result of <see cref="ResolveAsync"/>.</param>
-    public async ValueTask<T> ReadAtFloorAsync<T>(ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee,
-        Func<ReadAttempt, ValueTask<T>> read, CancellationToken ct)
+    public async ValueTask<T> ReadAsync<T>(ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee,
+        Func<ReadSnapshot, ValueTask<T>> read, CancellationToken ct)
     {
-        try
+        var (point, hasMoved) = (request.IsExact ? ReadPoint.Exactly(guarantee) : (ReadPoint?)null, false);
+        for (var attempt = 1; ; attempt++)
         {
-            return await ReadOnceAsync(request, collection, guarantee, read, ct);
-        }
-        catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull && !request.IsExact)
-        {
-            // A full bucket stops new ticks. A Strong read needs none, and satisfies every level.
-            var strong = ConsistencyRequest.Strong with { IsIterator = request.IsIterator };
-            return await ReadOnceAsync(strong, collection, await ResolveAsync(strong, collection, ct), read, ct);
+            try
+            {
+                point ??= await ChooseAsync(guarantee, request, collection, ct);
+                return await read(new ReadSnapshot(point.Value) { IsRetry = attempt > 1, HasLeftFirstPage = hasMoved && request.IsExact });
+            }
+            catch (StaleAddressException) when (attempt == 1)
+            {
+                continue; // A retry uses no addresses.
+            }
+            catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull && !request.IsExact && attempt == 1)
+            {
+                // A full bucket stops new ticks. A Strong read needs none, and satisfies every level.
+                request = ConsistencyRequest.Strong with { NeedsOneTimestamp = request.NeedsOneTimestamp };
+                (guarantee, point) = (await ResolveAsync(request, collection, ct), null);
+            }
+            catch (UnreadablePointException e) when (request.TravelTimestamp > 0 || attempt >= AttemptsMax)
+            {
+                throw request.TravelTimestamp == 0 ? e.Error : MiniMilvusException.Invalid($"travel_timestamp {request.TravelTimestamp} "
+                    + "is no longer retained: compaction has removed rows that were deleted since");
+            }
+            catch (UnreadablePointException)
+            {
+                // First let the nodes choose a later timestamp. That fails again if one lags behind another's compaction, so then wait.
+                var level = hasMoved ? ConsistencyRequest.Strong : request with { IsIterator = false };
+                var present = hasMoved || request.IsExact ? await ResolveAsync(level, collection, ct) : guarantee;
+                (point, hasMoved) = (ReadPoint.AtLeast(Timestamp.Later(point!.Value.Timestamp, present)), true);
+            }
         }
     }
 
-    private async ValueTask<T> ReadOnceAsync<T>(ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee,
-        Func<ReadAttempt, ValueTask<T>> read, CancellationToken ct)
+    private async ValueTask<ReadPoint> ChooseAsync(
+        Timestamp guarantee, ConsistencyRequest request, CollectionRecord collection, CancellationToken ct)
     {
-        var floor = new Floor(guarantee, ReadCut.None);
-        floor = request.IsExact ? floor : await ChooseAsync(floor, request, collection, ct);
-        try
-        {
-            return await read(new ReadAttempt(floor.Latest, floor.Cut, request.IsExact));
-        }
-        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained && !floor.Cut.IsNone)
-        {
-            // A query node that does not support cuts also ends up here.
-            return await read(new ReadAttempt(floor.Latest, ReadCut.None, IsExact: false));
-        }
-        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained && request.TravelTimestamp > 0)
-        {
-            throw MiniMilvusException.Invalid(
-                $"travel_timestamp {request.TravelTimestamp} is no longer retained: compaction has removed rows that were deleted since");
-        }
-        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained && request.IsExact)
-        {
-            // An iterator reads the present instead, because its first page may carry the time of the client's last write.
-            var present = Timestamp.Later(guarantee, await ResolveAsync(request with { IsIterator = false }, collection, ct));
-            return await read(new ReadAttempt(present, ReadCut.None, IsExact: false) { HasLeftSnapshot = true });
-        }
-    }
-
-    /// <summary>An iterator gets no cut, because its next page is identified by a single timestamp.</summary>
-    private async ValueTask<Floor> ChooseAsync(Floor own, ConsistencyRequest request, CollectionRecord collection, CancellationToken ct)
-    {
-        var level = LevelOf(request, collection);
+        var (own, level) = (ReadPoint.AtLeast(guarantee), LevelOf(request, collection));
         if (level == ConsistencyLevel.Strong)
         {
-            return request.IsIterator ? own : own with { Cut = await reader.FindCutAsync(collection, own.Latest, ct) };
+            return request.NeedsOneTimestamp ? own : own with { Cut = await reader.FindCutAsync(collection, guarantee, ct) };
         }
 
         var floor = own.Max(floors.Of(collection), collection);
         var isBounded = level == ConsistencyLevel.Bounded;
-        if (isBounded && (floor.Cut.IsNone || request.IsIterator))
+        if (isBounded && (floor.Cut.IsNone || request.NeedsOneTimestamp))
         {
-            return floor with { Cut = ReadCut.None };
+            return ReadPoint.AtLeast(floor.Timestamp);
         }
 
         // The other levels stay available on a replica that is behind earlier reads, so they take the floor only if that costs no wait.
         if (!isBounded)
         {
             await reader.RefreshTicksAsync(collection, ct);
-            if (floor.Cut.IsNone || request.IsIterator || level == ConsistencyLevel.Customized || floors.IsReplicated(collection))
+            if (floor.Cut.IsNone || request.NeedsOneTimestamp || level == ConsistencyLevel.Customized || floors.IsReplicated(collection))
             {
                 return own;
             }
         }
 
-        var safe = await reader.ReachAsync(collection, own.Latest, ct);
+        var safe = await reader.ReachAsync(collection, guarantee, ct);
         return isBounded || safe.All(shard => shard.Value >= floor.At(shard.Key))
-            ? floor.Max(new Floor(safe.Values.Min(), ReadCut.None), collection)
+            ? floor.Max(ReadPoint.AtLeast(safe.Values.Min()), collection)
             : own;
     }
 

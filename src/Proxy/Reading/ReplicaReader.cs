@@ -5,19 +5,15 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Proxy.Reading;
 
-/// <param name="IsExact">Read exactly at the guarantee, not at a later timestamp.</param>
-internal readonly record struct ReadPoint(Timestamp Guarantee, bool IsExact, ReadCut Cut)
+/// <summary>What a read asks of each query node.</summary>
+/// <param name="AskAsync">Also receives the sum of <see cref="CountTermsAsync"/>, if that was needed.</param>
+internal sealed record NodeRead<T>(Func<QueryTarget, ReadPoint, CorpusStatistics?, CancellationToken, ValueTask<T>> AskAsync)
 {
-    public bool IsExact { get; init; } = IsExact || !Cut.IsNone;
-
     /// <summary>Whether each shard of a cluster gets its own request, so that the result does not depend on which share a node.</summary>
     public bool IsIndependentOfRouting { get; init; }
 
     /// <summary>If set, a read that needs several requests first collects each one's statistics with this.</summary>
     public Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<CorpusStatistics?>>? CountTermsAsync { get; init; }
-
-    /// <summary>Their sum.</summary>
-    public CorpusStatistics? Statistics { get; init; }
 }
 
 /// <summary>
@@ -26,8 +22,7 @@ internal readonly record struct ReadPoint(Timestamp Guarantee, bool IsExact, Rea
 /// </summary>
 internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, TimeProvider time, ILogger logger)
 {
-    public async Task<T[]> ReadAsync<T>(
-        CollectionRecord collection, ReadPoint at, Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<T>> read, CancellationToken ct)
+    public async Task<T[]> ReadAsync<T>(CollectionRecord collection, ReadPoint at, NodeRead<T> read, CancellationToken ct)
     {
         var failed = new HashSet<IQueryNode>();
         var failure = (MiniMilvusException?)null;
@@ -50,14 +45,11 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
                         ? HedgeAsync(collection, targets, at, read, failed, ct)
                         : ReadAsync(collection, targets, at, read, failed, ct));
                 }
-                catch (MiniMilvusException e) when (ShouldFailOver(e, at))
+                catch (MiniMilvusException e) when (e.IsRetriable || e.Kind == ErrorKind.Corrupted) // Another node may have intact data.
                 {
                     failure = e;
                     began = e.InnerException is ShardMovedException ? time.GetTimestamp() : began; // The successor gets the whole wait.
-                    if (e.Reason != ErrorReason.NotRetained)
-                    {
-                        continue;
-                    }
+                    continue;
                 }
             }
 
@@ -79,7 +71,7 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
     /// running, because its node may only be busy.
     /// </summary>
     private async Task<T[]> HedgeAsync<T>(CollectionRecord collection, IReadOnlyList<QueryTarget> targets, ReadPoint at,
-        Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<T>> read, HashSet<IQueryNode> failed, CancellationToken ct)
+        NodeRead<T> read, HashSet<IQueryNode> failed, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var avoided = failed.ToHashSet();
@@ -109,14 +101,10 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
     private static bool Covers(IReadOnlyList<QueryTarget> targets, CollectionRecord collection) =>
         targets.Sum(t => t.Channels.Length) == collection.Channels.Length;
 
-    /// <summary>Corruption also causes a failover, because another node may have intact data in memory.</summary>
-    private static bool ShouldFailOver(MiniMilvusException e, ReadPoint at) =>
-        (e.IsRetriable && !(at.IsExact && e.Reason == ErrorReason.NotRetained)) || e.Kind == ErrorKind.Corrupted;
-
     private async Task<T[]> ReadAsync<T>(CollectionRecord collection, IReadOnlyList<QueryTarget> targets, ReadPoint at,
-        Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<T>> read, HashSet<IQueryNode> failed, CancellationToken ct)
+        NodeRead<T> read, HashSet<IQueryNode> failed, CancellationToken ct)
     {
-        if (at.IsIndependentOfRouting && router is not SingleQueryNode)
+        if (read.IsIndependentOfRouting && router is not SingleQueryNode)
         {
             targets = [.. targets.SelectMany(t => t.Channels.Select(channel => t with { Channels = [channel] }))];
         }
@@ -124,16 +112,14 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
         if (targets.Count > 1 && !at.IsExact)
         {
             var reached = await AskAllAsync(
-                targets, (t, token) => t.Node.ReachAsync(collection.Id, t.Channels, at.Guarantee, token), failed, ct);
-            at = at with { Guarantee = Timestamp.Later(at.Guarantee, reached.Min()), IsExact = true };
+                targets, (t, token) => t.Node.ReachAsync(collection.Id, t.Channels, at.Timestamp, token), failed, ct);
+            at = ReadPoint.Exactly(Timestamp.Later(at.Timestamp, reached.Min()));
         }
 
-        if (targets.Count > 1 && at.CountTermsAsync is { } count)
-        {
-            at = at with { Statistics = CorpusStatistics.Sum(await AskAllAsync(targets, (t, token) => count(t, at, token), failed, ct)) };
-        }
-
-        return await AskAllAsync(targets, (t, token) => read(t, at, token), failed, ct);
+        var statistics = targets.Count > 1 && read.CountTermsAsync is { } count
+            ? CorpusStatistics.Sum(await AskAllAsync(targets, (t, token) => count(t, at, token), failed, ct))
+            : null;
+        return await AskAllAsync(targets, (t, token) => read.AskAsync(t, at, statistics, token), failed, ct);
     }
 
     private static async Task<T[]> AskAllAsync<T>(IReadOnlyList<QueryTarget> targets,
@@ -153,7 +139,7 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
             {
                 return await AskAsync(target, ask, failed, others.Token);
             }
-            catch (MiniMilvusException)
+            catch (Exception e) when (e is MiniMilvusException or UnreadablePointException)
             {
                 others.Cancel(); // A partial result cannot be used.
                 throw;
@@ -168,7 +154,11 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
         {
             return await (target.WhenSilentAsync is null ? ask(target, ct) : UnlessSilentAsync(target, ask, ct));
         }
-        catch (MiniMilvusException e) when (e.Reason != ErrorReason.NotRetained)
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained)
+        {
+            throw new UnreadablePointException(e);
+        }
+        catch (MiniMilvusException)
         {
             lock (failed)
             {

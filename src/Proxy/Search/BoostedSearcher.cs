@@ -3,7 +3,6 @@ using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
 
@@ -11,22 +10,21 @@ namespace MiniMilvus.Proxy.Search;
 
 /// <summary>
 /// Searches with boosts. What a boost lifts may lie far behind the best hits, so the best rows that pass its filter are looked for, too;
-/// and what it sinks makes room for rows behind, so there are some to spare. All is read at the timestamp of the first search.
+/// and what it sinks makes room for rows behind, so there are some to spare.
 /// </summary>
 internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, ProxyOptions options)
 {
     private const int Spare = 2;
 
-    public async ValueTask<SearchResult> SearchAsync(
-        PreparedSearch search, Boosts boosts, Timestamp guarantee, bool isExact, CancellationToken ct)
+    public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, Boosts boosts, ReadSnapshot snapshot, CancellationToken ct)
     {
         var fields = search.Fields.Union(boosts.Fields).ToImmutableArray();
-        var all = await searcher.SearchAsync(Wide(search.Plan.TopK * Spare, search.Filter), guarantee, isExact, ct);
+        var all = await searcher.SearchAsync(Wide(search.Plan.TopK * Spare, search.Filter), snapshot, ct);
         var lifted = await SearchBudget.RunAllAsync(boosts.Functions.Select(b => b.Filter).OfType<FilterExpression>(),
-            f => searcher.SearchAsync(Wide(search.Plan.TopK, search.Filter.And(f)), all.Snapshot, isExact: true, ct).AsTask());
+            f => searcher.SearchAsync(Wide(search.Plan.TopK, search.Filter.And(f)), snapshot, ct).AsTask());
         ImmutableArray<SearchResult> found = [all, .. lifted];
         var keys = found.SelectMany(r => Enumerable.Range(0, r.Keys.Count).Select(row => RowBatch.KeyOf(r.Keys, row))).ToHashSet();
-        var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, keys, all.Snapshot, ct));
+        var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, keys, snapshot, ct));
         return Rank(search, boosts, found, passing, ct);
 
         PreparedSearch Wide(int rows, SearchFilter filter)
@@ -39,7 +37,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
 
     /// <summary>Which of the rows pass a filter.</summary>
     private async Task<HashSet<PrimaryKey>> PassingAsync(
-        PreparedSearch search, FilterExpression? filter, HashSet<PrimaryKey> keys, Timestamp at, CancellationToken ct)
+        PreparedSearch search, FilterExpression? filter, HashSet<PrimaryKey> keys, ReadSnapshot snapshot, CancellationToken ct)
     {
         if (filter is null || keys.Count == 0)
         {
@@ -48,17 +46,12 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
 
         var key = search.Collection.Schema.PrimaryKey;
         var named = keys.Select(k => k.Text is { } text ? FilterValue.Of(text) : FilterValue.Of(k.Number));
-        var found = await retriever.RetrieveAsync(search.Collection, new RetrieveRequest
+        var found = await retriever.RetrieveAsync(search.Collection, Retriever.RequestFor(search.Collection) with
         {
-            Collection = search.Collection.Id,
-            Channels = search.Collection.Channels,
             Partitions = search.Partitions,
             Filter = new AndFilter([new InFilter(new FieldOperand(key), [.. named]), filter]).ToText(),
             OutputFields = [key.Id],
-            Guarantee = at,
-            IsExact = true,
-            Cut = search.Cut,
-        }, ct);
+        }, snapshot, ct);
         search.Budget.Charge(found.Columns[0].Bytes);
         return Enumerable.Range(0, found.Columns[0].Count).Select(row => RowBatch.KeyOf(found.Columns[0], row)).ToHashSet();
     }

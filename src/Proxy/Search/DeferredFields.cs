@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Proxy.Query;
+using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Search;
 
@@ -12,7 +12,7 @@ namespace MiniMilvus.Proxy.Search;
 /// The output fields that a hybrid search fetches after fusion, for its final rows only. Its searches return each candidate's
 /// <see cref="RowAddress"/> in their place.
 /// </summary>
-internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
+internal sealed class DeferredFields(ImmutableArray<FieldId> all, ImmutableArray<FieldId> fields)
 {
     /// <summary>A second request pays off if the discarded candidates would carry about this much.</summary>
     private const int SavedBytesMin = 32 << 10;
@@ -20,40 +20,18 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
     /// <summary>The assumed size of a text, document, array or sparse vector.</summary>
     private const int VariableValueBytes = 1024;
 
+    /// <summary>The fields that the searches return.</summary>
+    public ImmutableArray<FieldId> Early { get; } = [.. all.RemoveRange(fields), RowAddress.SegmentField, RowAddress.RowField];
+
     /// <summary>Returns null if too little would be saved.</summary>
     /// <param name="fields">The output fields that ranking does not need.</param>
     /// <param name="discarded">The number of candidates beyond the final rows.</param>
-    public static DeferredFields? Of(IEnumerable<FieldSchema> fields, long discarded) =>
-        discarded * (double)fields.Sum(BytesOf) >= SavedBytesMin ? new DeferredFields([.. fields.Select(f => f.Id)]) : null;
+    public static DeferredFields? Of(ImmutableArray<FieldId> all, IEnumerable<FieldSchema> fields, long discarded) =>
+        discarded * (double)fields.Sum(BytesOf) >= SavedBytesMin ? new DeferredFields(all, [.. fields.Select(f => f.Id)]) : null;
 
-    /// <summary>Returns null if the searches must be repeated with their fields: a row has moved, or a query node is too old.</summary>
-    /// <param name="rank">Runs the searches at one timestamp and fuses their hits.</param>
-    public async ValueTask<SearchResult?> TrySearchAsync(ImmutableArray<PreparedSearch> searches,
-        Func<ImmutableArray<PreparedSearch>, ValueTask<SearchResult>> rank, Retriever retriever, CancellationToken ct)
-    {
-        ImmutableArray<FieldId> early = [.. searches[0].Fields.RemoveRange(fields), RowAddress.SegmentField, RowAddress.RowField];
-        var budget = searches[0].Budget.Copy(); // The results of a failed attempt are not kept.
-        try
-        {
-            searches = ImmutableArray.CreateRange(searches, s => s with { Fields = early, Budget = budget });
-            return await TryFetchAsync(await rank(searches), searches, retriever, ct);
-        }
-        catch (MiniMilvusException e) when (e.Reason is ErrorReason.FieldNotFound or ErrorReason.NotRetained)
-        {
-            return null;
-        }
-    }
-
-    private static long BytesOf(FieldSchema field) => field.Type switch
-    {
-        DataType.FloatVector => sizeof(float) * field.Dim,
-        DataType.VarChar when field.MaxLength is > 0 and < VariableValueBytes => field.MaxLength,
-        DataType.VarChar or DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector => VariableValueBytes,
-        _ => sizeof(long),
-    };
-
-    private async ValueTask<SearchResult?> TryFetchAsync(
-        SearchResult ranked, ImmutableArray<PreparedSearch> searches, Retriever retriever, CancellationToken ct)
+    /// <summary>Adds the fields to the final rows. Throws <see cref="StaleAddressException"/> if one of them has moved.</summary>
+    public async ValueTask<SearchResult> FetchAsync(
+        SearchResult ranked, PreparedSearch[] searches, Retriever retriever, ReadSnapshot snapshot, CancellationToken ct)
     {
         var (collection, addresses) = (searches[0].Collection, RowAddress.AllOf(ranked.Columns));
         if (addresses.Length == 0)
@@ -62,19 +40,14 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
             return ranked with { Columns = ranked.Columns.AddRange(empty) };
         }
 
-        var fetched = await retriever.RetrieveAsync(collection, new RetrieveRequest
+        var fetched = await retriever.RetrieveAsync(collection, Retriever.RequestFor(collection) with
         {
-            Collection = collection.Id,
-            Channels = collection.Channels,
             Partitions = searches.All(s => s.Partitions.IsEmpty) ? []
                 : [.. searches.SelectMany(s => s.Partitions.IsEmpty ? [PartitionId.All] : s.Partitions).Distinct()],
             Addresses = [.. addresses.Distinct()],
             Limit = addresses.Length, // An older node ignores the addresses, and reads this many keys before it fails.
             OutputFields = [collection.Schema.PrimaryKey.Id, RowAddress.SegmentField, RowAddress.RowField, .. fields],
-            Guarantee = ranked.Snapshot,
-            IsExact = true,
-            Cut = searches[0].Cut,
-        }, ct);
+        }, snapshot, ct);
         var positions = new Dictionary<RowAddress, int>(addresses.Length);
         foreach (var address in RowAddress.AllOf(fetched.Columns))
         {
@@ -87,7 +60,7 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
             if (!positions.TryGetValue(addresses[i], out rows[i])
                 || RowBatch.KeyOf(fetched.Columns[0], rows[i]) != RowBatch.KeyOf(ranked.Keys, i))
             {
-                return null;
+                throw new StaleAddressException();
             }
         }
 
@@ -95,4 +68,12 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> fields)
         searches[0].Budget.Charge(columns.Sum(c => rows.Sum(c.EncodedBytesAt))); // Before copying: many queries may share a row.
         return ranked with { Columns = ranked.Columns.AddRange(ImmutableArray.CreateRange(columns, c => c.Take(rows))) };
     }
+
+    private static long BytesOf(FieldSchema field) => field.Type switch
+    {
+        DataType.FloatVector => sizeof(float) * field.Dim,
+        DataType.VarChar when field.MaxLength is > 0 and < VariableValueBytes => field.MaxLength,
+        DataType.VarChar or DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector => VariableValueBytes,
+        _ => sizeof(long),
+    };
 }

@@ -2,22 +2,20 @@ using System.Collections.Immutable;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Search;
 
 /// <summary>
 /// Searches with <c>group_by_field</c>. Groups are found in rounds, best first: each search leaves out the groups that are known, so a
-/// group with many near rows hides no other,
-/// and every round finds one more group at least. All of them run at the timestamp of the first.
+/// group with many near rows hides no other, and every round finds one more group at least.
 /// </summary>
 internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
 {
     /// <summary>A first round of fewer rows, over all queries, would cost the same.</summary>
     private const int RowsMin = 64;
 
-    public async ValueTask<SearchResult> SearchAsync(
-        PreparedSearch search, Grouping grouping, Timestamp guarantee, bool isExact, CancellationToken ct)
+    public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, Grouping grouping, ReadSnapshot snapshot, CancellationToken ct)
     {
         var groups = search.Plan.TopK;
         // Some to spare, but for vectors, which are most of an answer: later rounds find what is missing.
@@ -28,7 +26,7 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
             Plan = search.Plan with { Grouping = null, Limit = rows, Offset = 0 },
             Fields = search.Fields.Contains(grouping.Key.Field.Id) ? search.Fields : search.Fields.Add(grouping.Key.Field.Id),
         };
-        var results = new List<SearchResult> { await searcher.SearchAsync(wide, guarantee, isExact, ct) };
+        var results = new List<SearchResult> { await searcher.SearchAsync(wide, snapshot, ct) };
         var found = new List<FoundGroups>();
         for (int query = 0, row = 0; query < search.Queries.Count; row += results[0].Counts[query++])
         {
@@ -36,18 +34,18 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
             var all = new FoundGroups(grouping, groups);
             all.Take(results, 0, row, results[0].Counts[query], isAll: results[0].Counts[query] < rows);
             found.Add(all);
-            await CompleteAsync(wide with { Queries = search.Queries.At(query) }, all, results, ct);
+            await CompleteAsync(wide with { Queries = search.Queries.At(query) }, all, results, snapshot, ct);
         }
 
         return Assemble(found, results, search.Plan);
     }
 
-    private async ValueTask CompleteAsync(PreparedSearch wide, FoundGroups found, List<SearchResult> results, CancellationToken ct)
+    private async ValueTask CompleteAsync(
+        PreparedSearch wide, FoundGroups found, List<SearchResult> results, ReadSnapshot snapshot, CancellationToken ct)
     {
-        var at = results[0].Snapshot;
         while (found.IsWanting)
         {
-            var next = await searcher.SearchAsync(wide with { Filter = wide.Filter.And(found.Others()) }, at, isExact: true, ct);
+            var next = await searcher.SearchAsync(wide with { Filter = wide.Filter.And(found.Others()) }, snapshot, ct);
             results.Add(next);
             var known = found.Groups.Count;
             found.Take(results, results.Count - 1, 0, next.Counts[0], isAll: next.Counts[0] < wide.Plan.Limit);
@@ -60,7 +58,7 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
         foreach (var group in found.Short())
         {
             var members = wide with { Filter = wide.Filter.And(found.Only(group)), Plan = wide.Plan with { Limit = found.Size } };
-            results.Add(await searcher.SearchAsync(members, at, isExact: true, ct));
+            results.Add(await searcher.SearchAsync(members, snapshot, ct));
             group.Replace(results.Count - 1, results[^1].Counts[0]);
         }
     }

@@ -16,7 +16,7 @@ using SearchRequest = MiniMilvus.Contracts.Wire.Milvus.SearchRequest;
 
 namespace MiniMilvus.Proxy.Search;
 
-/// <summary>HybridSearch: several searches at one timestamp, their hits reranked here by key, and grouped if that is asked for.</summary>
+/// <summary>Checks a hybrid search, and turns it into a plan for <see cref="HybridSearcher"/>.</summary>
 internal sealed class HybridSearchHandler(
     Catalog catalog,
     SearchPlanner planner,
@@ -26,7 +26,7 @@ internal sealed class HybridSearchHandler(
     Retriever retriever,
     ProxyOptions options)
 {
-    private readonly BoostedSearcher _boosted = new(searcher, retriever, options);
+    private readonly HybridSearcher _hybrid = new(searcher, grouped, new BoostedSearcher(searcher, retriever, options), retriever);
 
     public async ValueTask<SearchResults> SearchAsync(string database, HybridSearchRequest request, CancellationToken ct)
     {
@@ -85,42 +85,13 @@ internal sealed class HybridSearchHandler(
         searcher.Report(Station.SearchRequested, collection, Timestamp.Zero, queries);
         var timestamp = await timestamps.ResolveAsync(level, collection, ct);
         searcher.Report(Station.ReadTimestampChosen, collection, timestamp, 1);
-        var deferred = DeferredFields.Of(
+        var deferred = DeferredFields.Of(fields,
             output.Fields.Where(f => !f.IsPrimaryKey && f.Id != functions.Decay?.Field && f.Id != ranking.Grouping?.Key.Field.Id
                 && functions.Boosts?.Fields.Contains(f.Id) != true),
             discarded: (searches.Sum(s => (long)s.Plan.TopK) - limit) * queries * (ranking.Grouping?.Size ?? 1));
-        var ranked = await timestamps.ReadAtFloorAsync(level, collection, timestamp, ReadAsync, ct);
+        var hybrid = new HybridPlan(searches, functions.Boosts, ranking, deferred, offset, limit);
+        var ranked = await timestamps.ReadAsync(level, collection, timestamp, snapshot => _hybrid.SearchAsync(hybrid, snapshot, ct), ct);
         return times.Format(Searcher.Answer(collection, output, ranked, limit, rounding, ranking.Grouping));
-
-        async ValueTask<SearchResult> ReadAsync(ReadAttempt at)
-        {
-            var parts = ImmutableArray.CreateRange(searches, s => s with { Cut = at.Cut });
-            return (deferred is null ? null : await deferred.TrySearchAsync(parts, early => RankAsync(early, at), retriever, ct))
-                ?? await RankAsync(parts, at);
-        }
-
-        // The first read fixes the timestamp of the others, so that no row is ranked by two of its versions.
-        async ValueTask<SearchResult> RankAsync(ImmutableArray<PreparedSearch> parts, ReadAttempt at)
-        {
-            var (guarantee, isExact) = (at.Guarantee, at.IsExact);
-            for (var i = 0; i < parts.Length; i++)
-            {
-                if (parts[i].Rows is { } rows)
-                {
-                    (var search, guarantee) = await rows.ReadAsync(parts[i], retriever, guarantee, isExact, ct);
-                    (parts, isExact) = (parts.SetItem(i, search), true);
-                }
-            }
-
-            var first = await SearchAsync(parts[0], guarantee, isExact);
-            var others = await SearchBudget.RunAllAsync(parts.Skip(1), s => SearchAsync(s, first.Snapshot, isAt: true));
-            return ranking.Rank([first, .. others], ImmutableArray.CreateRange(parts, s => s.Plan.Metric), queries, offset, limit, ct);
-        }
-
-        Task<SearchResult> SearchAsync(PreparedSearch s, Timestamp at, bool isAt) =>
-            functions.Boosts is { } boosts ? _boosted.SearchAsync(s, boosts, at, isAt, ct).AsTask()
-            : ranking.Grouping is { } grouping ? grouped.SearchAsync(s, grouping, at, isAt, ct).AsTask()
-            : searcher.SearchAsync(s, at, isAt, ct).AsTask();
     }
 
     private SearchPlan PlanOf(SearchRequest sub, CollectionRecord collection, CancellationToken ct)

@@ -6,8 +6,8 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Query;
+using MiniMilvus.Proxy.Reading;
 using DataType = MiniMilvus.Core.Schema.DataType;
 using FieldSchema = MiniMilvus.Core.Schema.FieldSchema;
 using SearchRequest = MiniMilvus.Contracts.Wire.Milvus.SearchRequest;
@@ -64,23 +64,18 @@ internal sealed class NamedQueryRows
             : throw MiniMilvusException.Invalid($"nq: expected 1 to {queriesMax} ids, found {keys.Length}");
     }
 
-    /// <summary>The search with the vectors, in the order of the ids, and when they were read: it runs at that time, too.</summary>
-    public async ValueTask<(PreparedSearch Search, Timestamp At)> ReadAsync(
-        PreparedSearch search, Retriever retriever, Timestamp guarantee, bool isExact, CancellationToken ct)
+    /// <summary>Returns the search with the vectors, in the order of the ids.</summary>
+    public async ValueTask<PreparedSearch> ReadAsync(
+        PreparedSearch search, Retriever retriever, ReadSnapshot snapshot, CancellationToken ct)
     {
         var key = _collection.Schema.PrimaryKey;
         var named = _keys.Distinct().Select(k => k.Text is { } text ? FilterValue.Of(text) : FilterValue.Of(k.Number));
-        var found = await retriever.RetrieveAsync(_collection, new RetrieveRequest
+        var found = await retriever.RetrieveAsync(_collection, Retriever.RequestFor(_collection) with
         {
-            Collection = _collection.Id,
-            Channels = _collection.Channels,
             Partitions = search.Partitions,
             Filter = new InFilter(new FieldOperand(key), [.. named]).ToText(),
             OutputFields = [key.Id, _field.Id],
-            Guarantee = guarantee,
-            IsExact = isExact,
-            Cut = search.Cut,
-        }, ct);
+        }, snapshot, ct);
         var (keys, vectors) = (found.Columns.First(c => c.Field == key.Id), found.Columns.First(c => c.Field == _field.Id));
         var places = Enumerable.Range(0, keys.Count).ToDictionary(row => RowBatch.KeyOf(keys, row));
         var missing = _keys.Where(k => !places.ContainsKey(k)).Distinct().ToList();
@@ -101,6 +96,6 @@ internal sealed class NamedQueryRows
         var queries = inOrder is FloatVectorColumn floats
             ? new QueryVectors(floats.Values.ToArray(), floats.Count)
             : new QueryVectors([.. ((BytesColumn)inOrder).Values.Span]);
-        return (search with { Queries = queries }, found.Snapshot);
+        return search with { Queries = queries };
     }
 }

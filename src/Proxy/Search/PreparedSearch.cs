@@ -20,9 +20,6 @@ internal sealed record PreparedSearch(
     /// <summary>Whose vectors the queries are to be; null = they are there.</summary>
     public NamedQueryRows? Rows { get; init; }
 
-    /// <summary>The same for all reads of a request. Their results have the guarantee as their timestamp.</summary>
-    public ReadCut Cut { get; init; } = ReadCut.None;
-
     /// <summary>For a BM25 iterator that an earlier release began or may continue. Its scores must not change between pages.</summary>
     public bool ScoresEachShardAlone { get; init; }
 

@@ -58,8 +58,10 @@ internal sealed class SearchHandler(
         var reach = functions.Decay is null ? plan : plan with { Limit = plan.TopK, Offset = 0 }; // The offset applies after the decay.
         var search = new PreparedSearch(collection, reach, queries, filter, fields, partitions) { Rows = rows, Budget = budget };
         searcher.Report(Station.SearchRequested, collection, Timestamp.Zero, queries.Count);
+        var guarantee = await timestamps.ResolveAsync(level, collection, ct);
+        searcher.Report(Station.ReadTimestampChosen, collection, guarantee, 1);
 
-        var result = await ReadAsync(search, level, request.PartitionNames, functions.Boosts, iterator, ct);
+        var result = await timestamps.ReadAsync(level, collection, guarantee, ReadAsync, ct);
 
         result = plan.Order is { } order ? ResultReducer.InOrder(result, order, ct)
             : functions.Decay is { } decay ? decay.Rank(result, plan.Metric, plan.Offset)
@@ -68,45 +70,29 @@ internal sealed class SearchHandler(
         answer.Results.SearchIteratorV2Results = iterator?.Next(result);
         highlighter?.AddTo(answer.Results, result, budget, ct);
         return times.Format(answer);
-    }
 
-    /// <summary>Chooses the timestamp and searches there. <see cref="ReadTimestampResolver.ReadAtFloorAsync"/> owns the retry.</summary>
-    private async ValueTask<SearchResult> ReadAsync(PreparedSearch search, ConsistencyRequest level, IEnumerable<string> partitionNames,
-        Boosts? boosts, SearchIterator? iterator, CancellationToken ct)
-    {
-        var collection = search.Collection;
-        var guarantee = await timestamps.ResolveAsync(level, collection, ct);
-        searcher.Report(Station.ReadTimestampChosen, collection, guarantee, 1);
-        var result = await timestamps.ReadAtFloorAsync(level, collection, guarantee, at =>
+        async ValueTask<SearchResult> ReadAsync(ReadSnapshot snapshot)
         {
-            var partitions = at.HasLeftSnapshot ? Catalog.PartitionsToRead(collection, partitionNames) : search.Partitions;
-            return ReadOnceAsync(search with { Partitions = partitions, Cut = at.Cut }, boosts, iterator, at.Guarantee, at.IsExact, ct);
-        }, ct);
+            var names = request.PartitionNames;
+            var page = snapshot.HasLeftFirstPage ? search with { Partitions = Catalog.PartitionsToRead(collection, names) } : search;
+            var found = await ReadOnceAsync(page, functions.Boosts, iterator, snapshot, ct);
 
-        // Later pages will see an import that ended while the first page was read, so the first page must see it too (S12).
-        if (level.IsIterator && !level.IsExact
-            && await catalog.PartitionsSinceAsync(collection, partitionNames, search.Partitions, result.Snapshot, ct) is { } more)
-        {
-            return await ReadOnceAsync(search with { Partitions = more }, boosts, iterator, result.Snapshot, isExact: true, ct);
+            // Later pages will see an import that ended while the first page was read, so the first page must see it too (S12).
+            return level is { IsIterator: true, IsExact: false }
+                && await catalog.PartitionsSinceAsync(collection, names, partitions, found.Snapshot, ct) is { } more
+                ? await ReadOnceAsync(search with { Partitions = more }, functions.Boosts, iterator, snapshot, ct)
+                : found;
         }
-
-        return result;
     }
 
     private async ValueTask<SearchResult> ReadOnceAsync(
-        PreparedSearch search, Boosts? boosts, SearchIterator? iterator, Timestamp timestamp, bool isExact, CancellationToken ct)
+        PreparedSearch search, Boosts? boosts, SearchIterator? iterator, ReadSnapshot snapshot, CancellationToken ct)
     {
-        if (search.Rows is { } rows)
-        {
-            // A search by ids first reads its query vectors, and then searches the same snapshot.
-            (search, timestamp) = await rows.ReadAsync(search, retriever, timestamp, isExact, ct);
-            isExact = true;
-        }
-
-        return iterator is not null ? await iterator.ReadAsync(search, page => searcher.SearchAsync(page, timestamp, isExact, ct), options)
-            : boosts is not null ? await _boosted.SearchAsync(search, boosts, timestamp, isExact, ct)
-            : search.Plan.Grouping is { } grouping ? await grouped.SearchAsync(search, grouping, timestamp, isExact, ct)
-            : await searcher.SearchAsync(search, timestamp, isExact, ct);
+        search = search.Rows is { } rows ? await rows.ReadAsync(search, retriever, snapshot, ct) : search;
+        return iterator is not null ? await iterator.ReadAsync(search, page => searcher.SearchAsync(page, snapshot, ct), options)
+            : boosts is not null ? await _boosted.SearchAsync(search, boosts, snapshot, ct)
+            : search.Plan.Grouping is { } grouping ? await grouped.SearchAsync(search, grouping, snapshot, ct)
+            : await searcher.SearchAsync(search, snapshot, ct);
     }
 
     private (QueryVectors Queries, NamedQueryRows? Rows) QueriesOf(

@@ -17,24 +17,23 @@ namespace MiniMilvus.Proxy.Search;
 /// <summary>One vector search over every shard, reduced to one result; and its form on the wire.</summary>
 internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStationSink stations)
 {
-    public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, Timestamp guarantee, bool isExact, CancellationToken ct)
+    public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, ReadSnapshot snapshot, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
         var (collection, plan, queries) = (search.Collection, search.Plan, search.Queries);
-        Report(Station.SearchSent, collection, guarantee, collection.Channels.Length);
+        Report(Station.SearchSent, collection, snapshot.Point.Timestamp, collection.Channels.Length);
         var isBm25 = plan.Metric == Core.Schema.MetricType.BM25;
-        var point = new ReadPoint(guarantee, isExact, search.Cut)
+        var read = new NodeRead<SearchResult>((to, at, sum, token) => to.Node.SearchAsync(RequestOf(search, to, at, sum), token))
         {
             IsIndependentOfRouting = isBm25 && search.ScoresEachShardAlone,
             CountTermsAsync = isBm25 && !search.ScoresEachShardAlone ? (target, at, token) => CountAsync(search, target, at, token) : null,
         };
-        var results = await reader.ReadAsync(
-            collection, point, (target, at, token) => target.Node.SearchAsync(RequestOf(search, target, at), token), ct);
+        var results = await reader.ReadAsync(collection, snapshot, read, ct);
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Offset, plan.Limit);
         search.Budget.Charge(reduced);
         metrics.Searched(queries.Count, reduced.Cost.DistancesComputed);
         Report(Station.ResultReduced, collection, reduced.Snapshot, reduced.Keys.Count);
-        return search.Cut.IsNone ? reduced : reduced with { Snapshot = guarantee };
+        return snapshot.Point.Cut.IsNone ? reduced : reduced with { Snapshot = snapshot.Point.Timestamp };
     }
 
     public void Report(Station station, CollectionRecord collection, Timestamp tick, long count)
@@ -84,7 +83,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         };
     }
 
-    private static SearchRequest RequestOf(PreparedSearch search, QueryTarget target, ReadPoint at) => new()
+    private static SearchRequest RequestOf(PreparedSearch search, QueryTarget target, ReadPoint at, CorpusStatistics? statistics) => new()
     {
         Collection = search.Collection.Id,
         Channels = target.Channels,
@@ -98,17 +97,17 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         Filter = search.Filter.Text,
         OutputFields = search.Fields,
         SchemaVersion = search.Collection.Schema.Version,
-        Guarantee = at.Guarantee,
+        Guarantee = at.Timestamp,
         IsExact = at.IsExact,
-        Cut = search.Cut,
+        Cut = at.Cut,
         Options = search.Plan.Options,
-        Statistics = at.Statistics,
+        Statistics = statistics,
     };
 
     /// <summary>A node of an earlier release runs this as a search, so it asks for little. All nodes then use their own counts.</summary>
     private static async ValueTask<CorpusStatistics?> CountAsync(
         PreparedSearch search, QueryTarget target, ReadPoint at, CancellationToken ct) =>
-        (await target.Node.SearchAsync(RequestOf(search, target, at) with { CountsTerms = true, TopK = 1, OutputFields = [] }, ct))
+        (await target.Node.SearchAsync(RequestOf(search, target, at, null) with { CountsTerms = true, TopK = 1, OutputFields = [] }, ct))
             .Statistics;
 
     /// <summary>Halves go away from zero, as in Milvus: 0.125 is 0.13.</summary>

@@ -12,10 +12,10 @@ namespace MiniMilvus.QueryNode.Search;
 internal sealed class SafeTimeWaiter(
     QueryNodeOptions options, OracleClock oracle, TimeProvider time, QueryNodeMetrics metrics, IStationSink stations)
 {
-    public async ValueTask<Timestamp> WaitUntilReachedAsync(
-        ImmutableArray<LoadedShard> shards, Timestamp guarantee, ReadCut cut, CancellationToken ct)
+    public async ValueTask<Timestamp> WaitUntilReachedAsync(ImmutableArray<LoadedShard> shards, ReadPoint point, CancellationToken ct)
     {
-        if (!shards.All(s => s.SafeTime.Value >= cut.At(s.Channel, guarantee)))
+        var guarantee = point.Timestamp;
+        if (!shards.All(s => s.SafeTime.Value >= point.At(s.Channel)))
         {
             // Compare with the oracle, not the wall clock: any timestamp that the oracle has granted is valid.
             var ahead = await oracle.AheadAsync(guarantee, options.GuaranteeAheadMax, ct);
@@ -25,7 +25,7 @@ internal sealed class SafeTimeWaiter(
                     + $"of the current timestamp, found {ahead}");
             }
 
-            await WaitAsync(shards, guarantee, cut, ct);
+            await WaitAsync(shards, point, ct);
         }
         else if (stations.IsEnabled)
         {
@@ -39,14 +39,14 @@ internal sealed class SafeTimeWaiter(
         return Timestamp.Later(guarantee, shards.Min(s => s.SafeTime.Value));
     }
 
-    private async ValueTask WaitAsync(ImmutableArray<LoadedShard> shards, Timestamp guarantee, ReadCut cut, CancellationToken ct)
+    private async ValueTask WaitAsync(ImmutableArray<LoadedShard> shards, ReadPoint point, CancellationToken ct)
     {
         var started = time.GetTimestamp();
         using var timeout = new CancellationTokenSource(options.GuaranteeTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         foreach (var shard in shards)
         {
-            var (observed, needed) = (shard.SafeTime.Value, cut.At(shard.Channel, guarantee));
+            var (observed, needed) = (shard.SafeTime.Value, point.At(shard.Channel));
             try
             {
                 await shard.SafeTime.WaitAsync(needed, either.Token);

@@ -9,6 +9,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Query;
+using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Subscriptions.Events;
 
@@ -65,24 +66,20 @@ internal sealed class RowScanner(Retriever retriever, CatalogChanges changes, Me
     {
         var collection = changes.Collection;
         Retriever.CheckLoaded(collection);
-        var request = new RetrieveRequest
+        var request = Retriever.RequestFor(collection) with
         {
-            Collection = collection.Id,
-            Channels = collection.Channels,
             Partitions = partitions,
             Filter = filter?.ToText() ?? "",
             OutputFields = fields,
-            Guarantee = at,
-            IsExact = true,
             Limit = limit,
             PageBytes = options.SubscriberBufferBytes / 2,
         };
         RetrieveResult result;
         try
         {
-            result = await retriever.RetrieveAsync(collection, request, ct);
+            result = await retriever.RetrieveAsync(collection, request, new ReadSnapshot(ReadPoint.Exactly(at)), ct);
         }
-        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained)
+        catch (UnreadablePointException)
         {
             throw ResumeToken.TooOld("compaction has removed rows that were not delivered yet");
         }
