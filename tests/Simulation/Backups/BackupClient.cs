@@ -1,5 +1,6 @@
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Events;
 using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Backups;
@@ -62,6 +63,15 @@ internal sealed class BackupClient
                 Retention = TimeSpan.FromMinutes(1),
             });
         }
+        world.Stations.OnEvent += station =>
+        {
+            if (station is { Station: Station.TimeTickStage, Message: { Channel: { } shard } message }
+                && world.Running?.Host?.Node?.Catalog.Current.FindCollection(shard.Collection)?.Name is var name
+                && models.FirstOrDefault(m => m.Name == name) is { } model)
+            {
+                BackupExpectation.RecordAttempt(model, message);
+            }
+        };
     }
 
     public static IReadOnlyList<string> Required(int seeds) =>
@@ -192,7 +202,6 @@ internal sealed class BackupClient
             return false;
         }
 
-        expected.End();
         disk.OnStep = null;
         disk.PowerCut(cutSeed: 0, survival: 0); // The command has reported success, so the backup must be durable.
         _backups.Add((number, expected, await StoredBackup.ReadAsync(disk.Mount(), _world.Violations)));

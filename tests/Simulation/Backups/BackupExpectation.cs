@@ -1,3 +1,5 @@
+using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Simulation.Model;
@@ -13,9 +15,19 @@ internal sealed class BackupExpectation(IReadOnlyList<CollectionModel> models, I
 {
     private readonly List<(CollectionModel Model, long Began)> _models = [.. models.Select(model => (model, model.Now()))];
     private readonly List<(CollectionEditor Editor, int First)> _editors = [.. editors.Select(e => (e, e.History.Count - 1))];
-    private Dictionary<CollectionModel, long> _ended = [];
 
-    public void End() => _ended = _models.ToDictionary(m => m.Model, m => m.Model.Now());
+    /// <summary>Call it for every message that gets a tick.</summary>
+    public static void RecordAttempt(CollectionModel model, LogMessage message)
+    {
+        var keys = (message.Body as InsertBody)?.Rows.PrimaryKeyColumn ?? (message.Body as DeleteBody)?.Keys;
+        foreach (var key in Enumerable.Range(0, keys?.Count ?? 0).Select(row => RowBatch.KeyOf(keys!, row).Number))
+        {
+            if (model.Keys.GetValueOrDefault(key)?.Writes is [.., var last] && last.Value is null == message.Body is DeleteBody)
+            {
+                last.Op.Attempts.Add((key, message.TimeTick.Value));
+            }
+        }
+    }
 
     public IEnumerable<string> Differences(StoredBackup backup)
     {
@@ -29,13 +41,13 @@ internal sealed class BackupExpectation(IReadOnlyList<CollectionModel> models, I
             : null;
     }
 
-    private string? Compare(CollectionModel model, long began, ulong tick, CollectionContent content)
+    private static string? Compare(CollectionModel model, long began, ulong tick, CollectionContent content)
     {
         var found = content.Rows.ToLookup(row => row.Key, row => (long?)row.Value);
         var read = new ModelRead(tick, MustHave(model, began, tick, found));
         var wrong = (from key in model.Keys.Keys.Union(found.Select(values => values.Key))
                      let allowed = model.Keys.GetValueOrDefault(key)?.At(read) ?? [null]
-                     where found[key].Count() > 1 || !allowed.Union(InFlight(model, key)).Contains(found[key].FirstOrDefault())
+                     where found[key].Count() > 1 || !allowed.Union(InFlight(model, key, began, tick)).Contains(found[key].FirstOrDefault())
                      select key).ToList();
         return wrong is not [var first, ..] ? null
             : $"{wrong.Count} keys are wrong; key {first} has [{string.Join(' ', found[first])}], "
@@ -43,9 +55,9 @@ internal sealed class BackupExpectation(IReadOnlyList<CollectionModel> models, I
     }
 
     /// <summary>A backup may read an entry that a takeover then discards. The write is resent, and gets a later tick (W14).</summary>
-    private IEnumerable<long?> InFlight(CollectionModel model, long key) =>
+    private static IEnumerable<long?> InFlight(CollectionModel model, long key, long began, ulong tick) =>
         from write in model.Keys.GetValueOrDefault(key)?.Writes ?? []
-        where write.Op.BeganAt < _ended[model] && write.Op.AckedAt > _ended[model]
+        where write.Op.AckedAt > began && write.Op.Attempts.FindAll(a => a.Key == key) is [var first, _, ..] && first.Tick <= tick
         select write.Value;
 
     /// <summary>

@@ -40,6 +40,9 @@ internal sealed class WriteOp(int shards, int generation)
 
     public long? AckedAt { get; set; }
 
+    /// <summary>By key, the tick of each attempt that reached a log. Recorded only for backups.</summary>
+    public List<(long Key, ulong Tick)> Attempts { get; } = [];
+
     /// <summary>By shard, when a read first returned one of its rows.</summary>
     public Dictionary<int, long> SeenAt { get; } = [];
 
