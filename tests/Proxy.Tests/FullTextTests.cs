@@ -2,6 +2,7 @@ using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using static MiniMilvus.Proxy.Tests.Wire;
@@ -60,6 +61,27 @@ public sealed class FullTextTests
 
         Assert.Equal(shardsPerRequest, nodes[1].Searches.Select(s => s.Channels.Length));
         Assert.Equal(version - 4, System.Buffers.Text.Base64Url.DecodeFromChars(token)[0]); // Release 0.6.0 reads only version 1.
+    }
+
+    /// <summary>Q20.</summary>
+    [Theory]
+    [InlineData(6, 1100)]
+    [InlineData(7, 0)]
+    public async Task Iterator_outlasts_its_snapshot_only_if_its_token_has_the_statistics(int version, int code)
+    {
+        await using var nodes = await StartClusterAsync(lastNode: 1);
+        var (node, page) = (nodes[1], Search("be"));
+        (nodes.World.ClusterVersion, node.Statistics) = (version, new(3, 20, [1]) { Weights = new(2, 0.5) });
+        var token = (await SearchClusterAsync(nodes, Pair("search_iter_v2", "true"))).SearchIteratorV2Results.Token;
+        (node.Statistics, page.CollectionName) = (new(9, 90, [9]), "texts");
+        node.BeforeAnswer = _ =>
+            node.Searches[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "purged") : Task.CompletedTask;
+        page.SearchParams.Add([Pair("search_iter_v2", "true"), Pair("search_iter_id", token)]);
+
+        Assert.Equal(code, (await nodes.World.Service.Search(page, nodes.World.Call())).Status.Code);
+        var sent = node.Searches[^1].Statistics;
+        Assert.Equal(code == 0 ? (3, 20, 1, 2) : null, sent is null ? ((long, double, long, double)?)null
+            : (sent.Documents, sent.Length, sent.DocumentFrequencies.Single(), sent.Weights!.Value.K1));
     }
 
     [Fact]

@@ -69,6 +69,31 @@ public sealed class IteratorTests
             world.Service.Search(SearchOf("c", [0, 0], 5, [("search_iter_v2", "true"), .. more]), world.Call());
     }
 
+    [Theory]
+    [InlineData("AU0AAAAAAAAAAADAPwEqAAAAAAAAAA", 1, "42")]
+    [InlineData("Ak0AAAAAAAAAAADAPwIAAAAAAAAAAGdyw7bDn2U", 2, "größe")]
+    [InlineData("Ak0AAAAAAAAA", 2, null)]
+    public void Tokens_of_earlier_releases_are_read_and_written_unchanged(string text, int version, string? key)
+    {
+        var token = Search.IteratorToken.Decode(text);
+
+        Assert.Equal((version, 77UL, key is null ? (float?)null : 1.5f), ((int)token.Version, token.At.Value, token.After?.Score));
+        Assert.Equal(key, token.After?.Key is { } last ? last.Text ?? $"{last.Number}" : null);
+        Assert.Equal(text, token.Encode());
+    }
+
+    [Theory]
+    [InlineData("A00AAAAAAAAABA")] // Hamming, on float vectors.
+    [InlineData("A00AAAAAAAAAyA")] // No metric.
+    [InlineData("A00AAAAAAAAAAzMzMzMzM_M_AAAAAAAA6D8AAAAAAAAiQAP_____Bw")] // Billions of terms.
+    [InlineData("BE0AAAAAAAAA")] // A later version.
+    public async Task Forged_token_is_rejected(string token)
+    {
+        await using var world = await RowsAsync();
+        var page = SearchOf("c", [0, 0], 5, ("search_iter_v2", "true"), ("search_iter_id", token));
+        Refused((await world.Service.Search(page, world.Call())).Status, 1100, ErrorCode.IllegalArgument, "invalid token format");
+    }
+
     private static async Task<List<long>> WalkAsync(
         Harness world, string yes, int size, bool keepsFirstToken, Action<int>? check = null, string client = "grpc-node-js/1.9")
     {

@@ -1,79 +1,103 @@
-using System.Buffers.Binary;
+using System.Buffers.Text;
+using System.Collections.Immutable;
 using System.Text;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Proxy.Search;
 
-/// <summary>
-/// What a search iterator's client brings back: at which timestamp the first page ran, and behind which row the last one ended. So no
-/// proxy has to remember anything. Base64url
-/// of a version, the timestamp, and for the place, if there is one, its score and key.
-/// </summary>
-/// <param name="After">Null = no row was found yet.</param>
-internal sealed record IteratorToken(Timestamp At, SearchPlace? After)
+// Base64url of these little-endian values. Counts are varints.
+//
+//   version u8, timestamp u64
+//   version 3:            metric u8
+//   version 3 with BM25:  k1 f64, b f64, tokens f64, documents, terms, and the document frequency of each term
+//   after the first hit:  score f32, kind of key u8, integer key i64, and to the end the UTF-8 of a string key
+
+/// <summary>The whole state of a search iterator, so that any proxy can serve its next page.</summary>
+/// <param name="Version">Decides how BM25 pages are scored. An earlier release rejects a later version.</param>
+/// <param name="At">The timestamp of the first page.</param>
+/// <param name="After">The last hit so far; null if there was none.</param>
+internal sealed record IteratorToken(byte Version, Timestamp At, SearchPlace? After)
 {
-    private const byte Version = 1, SummedVersion = 2;
-    private const int Head = 1 + sizeof(ulong), Place = Head + sizeof(float) + 1;
+    /// <summary>Each shard has its own statistics; those of all shards are summed for each page; the token has the first page's.</summary>
+    public const byte PerShard = 1, Summed = 2, Fixed = 3;
+
     private const byte NoKey = 0, NumberKey = 1, TextKey = 2;
 
-    /// <summary>Whether BM25 scores use the statistics of all shards. Earlier releases would not, so they reject such a token.</summary>
-    public bool SumsStatistics { get; init; }
+    /// <summary>The first page's. <see cref="After"/> is a score, so later pages must score alike (Q20).</summary>
+    public MetricType? Metric { get; init; }
+
+    /// <inheritdoc cref="Metric"/>
+    public CorpusStatistics? Statistics { get; init; }
 
     public string Encode()
     {
-        var text = Encoding.UTF8.GetBytes(After?.Key?.Text ?? "");
-        var bytes = new byte[After is null ? Head : Place + sizeof(long) + text.Length];
-        bytes[0] = SumsStatistics ? SummedVersion : Version;
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(1), At.Value);
-        if (After is { } after)
+        using var bytes = new MemoryStream();
+        using var writer = new BinaryWriter(bytes);
+        writer.Write(Version);
+        writer.Write(At.Value);
+        writer.Write(Metric is { } metric ? [(byte)metric] : Array.Empty<byte>());
+        if (Statistics is { Weights: var (k1, b), DocumentFrequencies: var frequencies })
         {
-            BinaryPrimitives.WriteSingleLittleEndian(bytes.AsSpan(Head), after.Score);
-            bytes[Place - 1] = after.Key is null ? NoKey : after.Key.Value.Text is null ? NumberKey : TextKey;
-            BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(Place), after.Key?.Number ?? 0);
-            text.CopyTo(bytes.AsSpan(Place + sizeof(long)));
+            Array.ForEach([k1, b, Statistics.Length], writer.Write);
+            Array.ForEach([Statistics.Documents, frequencies.Length, .. frequencies], writer.Write7BitEncodedInt64);
         }
 
-        return System.Buffers.Text.Base64Url.EncodeToString(bytes);
+        if (After is var (score, key))
+        {
+            writer.Write(score);
+            writer.Write(key is null ? NoKey : key.Value.Text is null ? NumberKey : TextKey);
+            writer.Write(key?.Number ?? 0);
+            writer.Write(Encoding.UTF8.GetBytes(key?.Text ?? ""));
+        }
+
+        return Base64Url.EncodeToString(bytes.ToArray());
     }
 
     public static IteratorToken Decode(string token)
     {
-        byte[] bytes;
         try
         {
-            bytes = System.Buffers.Text.Base64Url.DecodeFromChars(token);
+            var bytes = Base64Url.DecodeFromChars(token);
+            using var reader = new BinaryReader(new MemoryStream(bytes));
+            var (version, at) = (reader.ReadByte(), new Timestamp(reader.ReadUInt64()));
+            var metric = version == Fixed ? (MetricType?)reader.ReadByte() : version is PerShard or Summed ? null : throw Invalid(token);
+            var statistics = metric == MetricType.BM25 ? ReadStatistics(reader) : null;
+            var after = reader.BaseStream.Position == bytes.Length ? (SearchPlace?)null : new(reader.ReadSingle(), ReadKey(reader));
+            return new(version, at, after) { Metric = metric, Statistics = statistics };
         }
-        catch (FormatException)
+        catch (Exception e) when (e is FormatException or EndOfStreamException)
         {
             throw Invalid(token);
         }
-
-        if (bytes.Length < Head || bytes[0] is not (Version or SummedVersion)
-            || (bytes.Length > Head && bytes.Length < Place + sizeof(long)))
-        {
-            throw Invalid(token);
-        }
-
-        var at = new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(1)));
-        var head = new IteratorToken(at, null) { SumsStatistics = bytes[0] == SummedVersion };
-        if (bytes.Length == Head)
-        {
-            return head;
-        }
-
-        PrimaryKey? key = bytes[Place - 1] switch
-        {
-            NoKey => null,
-            NumberKey => new PrimaryKey(BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(Place))),
-            TextKey => new PrimaryKey(Encoding.UTF8.GetString(bytes.AsSpan(Place + sizeof(long)))),
-            _ => throw Invalid(token),
-        };
-        return head with { After = new SearchPlace(BinaryPrimitives.ReadSingleLittleEndian(bytes.AsSpan(Head)), key) };
     }
 
-    private static MiniMilvusException Invalid(string token) =>
+    public static MiniMilvusException Invalid(string token) =>
         MiniMilvusException.Invalid($"invalid token format: search_iter_id: expected the token of an earlier page, found '{token}'");
+
+    private static CorpusStatistics ReadStatistics(BinaryReader reader)
+    {
+        var (k1, b, length, documents) = (reader.ReadDouble(), reader.ReadDouble(), reader.ReadDouble(), reader.Read7BitEncodedInt64());
+        var frequencies = ImmutableArray.CreateBuilder<long>();
+        for (var terms = reader.Read7BitEncodedInt64(); terms > 0; terms--)
+        {
+            frequencies.Add(reader.Read7BitEncodedInt64());
+        }
+
+        return (k1, b, length) is ( >= 0 and <= 3, >= 0 and <= 1, >= 0 and <= long.MaxValue) && documents >= 0
+            && frequencies.All(count => count >= 0 && count <= documents)
+            ? new(documents, length, frequencies.ToImmutable()) { Weights = new(k1, b) }
+            : throw new FormatException();
+    }
+
+    private static PrimaryKey? ReadKey(BinaryReader reader) => (reader.ReadByte(), reader.ReadInt64()) switch
+    {
+        (NoKey, _) => null,
+        (NumberKey, var number) => new PrimaryKey(number),
+        (TextKey, _) => new PrimaryKey(Encoding.UTF8.GetString(reader.ReadBytes((int)reader.BaseStream.Length))),
+        _ => throw new FormatException(),
+    };
 }

@@ -23,6 +23,9 @@ internal sealed record PreparedSearch(
     /// <summary>For a BM25 iterator that an earlier release began or may continue. Its scores must not change between pages.</summary>
     public bool ScoresEachShardAlone { get; init; }
 
+    /// <summary>The BM25 statistics to score with, instead of those at the read point.</summary>
+    public CorpusStatistics? Statistics { get; init; }
+
     /// <summary>Shared by all searches of a request.</summary>
     public required SearchBudget Budget { get; init; }
 }

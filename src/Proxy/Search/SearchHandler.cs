@@ -27,7 +27,7 @@ internal sealed class SearchHandler(
     ProxyOptions options)
 {
     private readonly BoostedSearcher _boosted = new(searcher, retriever, options);
-    private volatile bool _isUpgraded = readClusterVersion is null;
+    private volatile int _clusterVersion = readClusterVersion is null ? ProtocolVersion.Current : ProtocolVersion.First;
 
     /// <param name="client">The client's user-agent header.</param>
     public async ValueTask<SearchResults> SearchAsync(string database, SearchRequest request, string client, CancellationToken ct)
@@ -46,10 +46,9 @@ internal sealed class SearchHandler(
         var output = planner.OutputOf(request.OutputFields, collection);
         var highlighter = TextHighlighter.Of(request.Highlighter, plan, collection.Schema, request.PlaceholderGroup);
         var iterator = SearchIterator.Of(plan.Parameters, plan, queries, client, options);
-        if (iterator is { At: null } && plan.Metric == Core.Schema.MetricType.BM25 && collection.Channels.Length > 1)
+        if (iterator is { At: null })
         {
-            // Any proxy and any query node may serve a later page.
-            iterator.SumsStatistics = _isUpgraded = _isUpgraded || !(await readClusterVersion!(ct) < ProtocolVersion.Sixth);
+            iterator.Version = await FindTokenVersionAsync(ct);
         }
 
         var level = ConsistencyOf(request, plan, iterator);
@@ -67,12 +66,20 @@ internal sealed class SearchHandler(
             : functions.Decay is { } decay ? decay.Rank(result, plan.Metric, plan.Offset)
             : result;
         var answer = Searcher.Answer(collection, output, result, plan.Limit, plan.RoundDecimal, plan.Grouping);
-        answer.Results.SearchIteratorV2Results = iterator?.Next(result);
+        answer.Results.SearchIteratorV2Results = iterator?.Next(result, plan.Metric);
         highlighter?.AddTo(answer.Results, result, budget, ct);
         return times.Format(answer);
 
         async ValueTask<SearchResult> ReadAsync(ReadSnapshot snapshot)
         {
+            // These later pages know only the score at which to continue, and the statistics that gave it are gone (Q20).
+            if (snapshot.HasLeftFirstPage && plan.Metric == MetricType.BM25
+                && (iterator is null ? plan.Options.RangeFilter is not null : iterator.Version < IteratorToken.Fixed))
+            {
+                throw MiniMilvusException.Invalid("search iterator: a compaction has changed the BM25 scores since the first page; "
+                    + "start again, with search_iter_v2");
+            }
+
             var names = request.PartitionNames;
             var page = snapshot.HasLeftFirstPage ? search with { Partitions = Catalog.PartitionsToRead(collection, names) } : search;
             var found = await ReadOnceAsync(page, functions.Boosts, iterator, snapshot, ct);
@@ -89,10 +96,26 @@ internal sealed class SearchHandler(
         PreparedSearch search, Boosts? boosts, SearchIterator? iterator, ReadSnapshot snapshot, CancellationToken ct)
     {
         search = search.Rows is { } rows ? await rows.ReadAsync(search, retriever, snapshot, ct) : search;
-        return iterator is not null ? await iterator.ReadAsync(search, page => searcher.SearchAsync(page, snapshot, ct), options)
+        return iterator is not null ? await iterator.ReadAsync(search, searcher, snapshot, options, ct)
             : boosts is not null ? await _boosted.SearchAsync(search, boosts, snapshot, ct)
             : search.Plan.Grouping is { } grouping ? await grouped.SearchAsync(search, grouping, snapshot, ct)
             : await searcher.SearchAsync(search, snapshot, ct);
+    }
+
+    /// <summary>Any proxy and any query node may serve a later page, so all must understand the token.</summary>
+    private async ValueTask<byte> FindTokenVersionAsync(CancellationToken ct)
+    {
+        if (_clusterVersion < ProtocolVersion.Seventh)
+        {
+            _clusterVersion = await readClusterVersion!(ct) ?? ProtocolVersion.Current;
+        }
+
+        return _clusterVersion switch
+        {
+            < ProtocolVersion.Sixth => IteratorToken.PerShard,
+            ProtocolVersion.Sixth => IteratorToken.Summed,
+            _ => IteratorToken.Fixed,
+        };
     }
 
     private (QueryVectors Queries, NamedQueryRows? Rows) QueriesOf(

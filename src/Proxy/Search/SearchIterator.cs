@@ -1,10 +1,11 @@
 using System.Globalization;
-using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Reading;
+using SearchIteratorV2Results = MiniMilvus.Contracts.Wire.Schema.SearchIteratorV2Results;
 
 namespace MiniMilvus.Proxy.Search;
 
@@ -19,10 +20,11 @@ internal sealed class SearchIterator
     private readonly IteratorToken? _token;
     private readonly SearchPlace? _after;
     private readonly bool _isWholeScores;
+    private CorpusStatistics? _statistics;
 
     private SearchIterator(int rows, IteratorToken? token, float? lastBound, bool holdsFirstToken)
     {
-        (_rows, _token) = (rows, token);
+        (_rows, _token, _statistics) = (rows, token, token?.Statistics);
         var isHeldOn = lastBound is not null && token?.After is { } place && place.Score != lastBound;
         _isWholeScores = holdsFirstToken || isHeldOn;
         _after = lastBound is { } bound && _isWholeScores && token?.After is not null ? new SearchPlace(bound, null) : token?.After;
@@ -31,8 +33,8 @@ internal sealed class SearchIterator
     /// <summary>When the first page ran; null for the first page.</summary>
     public Timestamp? At => _token?.At;
 
-    /// <summary>Decided on the first page, and then taken from the token.</summary>
-    public bool SumsStatistics { get => _token?.SumsStatistics ?? field; set; }
+    /// <summary>The version of the token. It is decided on the first page.</summary>
+    public byte Version { get => _token?.Version ?? field; set; }
 
     /// <summary>Null when the request is no page of such an iterator.</summary>
     /// <param name="client">What it calls itself: its user-agent header.</param>
@@ -56,24 +58,34 @@ internal sealed class SearchIterator
                 $"batch size is invalid: search_iter_batch_size: expected 1 to {options.ResultWindowMax}, found {rows}");
         }
 
-        var token = parameters.Text("search_iter_id") is { } text ? IteratorToken.Decode(text) : null;
+        var text = parameters.Text("search_iter_id");
+        var token = text is null ? null : IteratorToken.Decode(text);
+        if (token?.Metric is { } metric && FamilyOf(metric, plan.Field) != FamilyOf(plan.Metric, plan.Field))
+        {
+            throw IteratorToken.Invalid(text!);
+        }
+
         var holdsFirstToken = parameters.Text("search_iter_v2") == "True"
             || client.Contains("grpc-java", StringComparison.Ordinal) || client.Contains("grpc-go", StringComparison.Ordinal);
         return new SearchIterator((int)rows, token, parameters.Number("search_iter_last_bound"), holdsFirstToken);
     }
 
-    /// <param name="read">Runs one search at the iterator's timestamp.</param>
     public async ValueTask<SearchResult> ReadAsync(
-        PreparedSearch search, Func<PreparedSearch, ValueTask<SearchResult>> read, ProxyOptions options)
+        PreparedSearch search, Searcher searcher, ReadSnapshot snapshot, ProxyOptions options, CancellationToken ct)
     {
+        if (_token is null && Version == IteratorToken.Fixed && search.Plan.Metric == MetricType.BM25)
+        {
+            _statistics = await searcher.CountTermsAsync(search, snapshot, ct);
+        }
+
         if (!_isWholeScores)
         {
-            return await read(Page(search, _rows));
+            return await searcher.SearchAsync(Page(search, _rows), snapshot, ct);
         }
 
         for (var rows = _rows + 1; ; rows = Math.Min(rows * 2, options.ResultWindowMax + 1))
         {
-            var result = await read(Page(search, rows));
+            var result = await searcher.SearchAsync(Page(search, rows), snapshot, ct);
             var count = result.Scores.Length;
             if (count < rows)
             {
@@ -101,20 +113,34 @@ internal sealed class SearchIterator
     }
 
     /// <summary>What the client brings back for the next page.</summary>
-    public SearchIteratorV2Results Next(SearchResult page)
+    public SearchIteratorV2Results Next(SearchResult page, MetricType metric)
     {
         var last = page.Scores.Length - 1;
         var after = last < 0 ? _after : new SearchPlace(page.Scores[last], _isWholeScores ? null : RowBatch.KeyOf(page.Keys, last));
         // Go's client refuses a token that is not the first.
-        var token = _isWholeScores && _token is not null
-            ? _token
-            : new IteratorToken(_token?.At ?? page.Snapshot, after) { SumsStatistics = SumsStatistics };
+        var token = _token is null
+            ? new(Version, page.Snapshot, after) { Metric = Version == IteratorToken.Fixed ? metric : null, Statistics = _statistics }
+            : _isWholeScores ? _token : _token with { After = after };
         return new SearchIteratorV2Results { Token = token.Encode(), LastBound = after?.Score ?? 0 };
     }
 
+    /// <summary>The metrics that a new index on the field can switch between have the same family.</summary>
+    private static MetricType FamilyOf(MetricType metric, FieldSchema field) => metric switch
+    {
+        MetricType.IP or MetricType.Cosine when field.Type != DataType.SparseFloatVector => MetricType.L2,
+        MetricType.Jaccard => MetricType.Hamming,
+        _ => metric.OfVectors() is null ? metric : MetricType.MaxSimL2,
+    };
+
     private PreparedSearch Page(PreparedSearch search, int rows) => search with
     {
-        Plan = search.Plan with { Limit = rows, Options = search.Plan.Options with { IsPage = true, After = _after } },
-        ScoresEachShardAlone = !SumsStatistics,
+        Plan = search.Plan with
+        {
+            Limit = rows,
+            Metric = _token?.Metric ?? search.Plan.Metric,
+            Options = search.Plan.Options with { IsPage = true, After = _after },
+        },
+        ScoresEachShardAlone = Version == IteratorToken.PerShard,
+        Statistics = _statistics,
     };
 }

@@ -22,11 +22,13 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         ct.ThrowIfCancellationRequested();
         var (collection, plan, queries) = (search.Collection, search.Plan, search.Queries);
         Report(Station.SearchSent, collection, snapshot.Point.Timestamp, collection.Channels.Length);
-        var isBm25 = plan.Metric == Core.Schema.MetricType.BM25;
+        var needsStatistics = plan.Metric == Core.Schema.MetricType.BM25 && search.Statistics is null;
         var read = new NodeRead<SearchResult>((to, at, sum, token) => to.Node.SearchAsync(RequestOf(search, to, at, sum), token))
         {
-            IsIndependentOfRouting = isBm25 && search.ScoresEachShardAlone,
-            CountTermsAsync = isBm25 && !search.ScoresEachShardAlone ? (target, at, token) => CountAsync(search, target, at, token) : null,
+            IsIndependentOfRouting = needsStatistics && search.ScoresEachShardAlone,
+            CountTermsAsync = needsStatistics && !search.ScoresEachShardAlone
+                ? async (to, at, token) => (await CountAsync(search, to, at, token)).Statistics
+                : null,
         };
         var results = await reader.ReadAsync(collection, snapshot, read, ct);
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Offset, plan.Limit);
@@ -34,6 +36,12 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         metrics.Searched(queries.Count, reduced.Cost.DistancesComputed);
         Report(Station.ResultReduced, collection, reduced.Snapshot, reduced.Keys.Count);
         return snapshot.Point.Cut.IsNone ? reduced : reduced with { Snapshot = snapshot.Point.Timestamp };
+    }
+
+    public async ValueTask<CorpusStatistics?> CountTermsAsync(PreparedSearch search, ReadSnapshot snapshot, CancellationToken ct)
+    {
+        var read = new NodeRead<SearchResult>((target, at, _, token) => CountAsync(search, target, at, token));
+        return CorpusStatistics.Sum((await reader.ReadAsync(search.Collection, snapshot, read, ct)).Select(result => result.Statistics));
     }
 
     public void Report(Station station, CollectionRecord collection, Timestamp tick, long count)
@@ -101,14 +109,12 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         IsExact = at.IsExact,
         Cut = at.Cut,
         Options = search.Plan.Options,
-        Statistics = statistics,
+        Statistics = statistics ?? search.Statistics,
     };
 
     /// <summary>A node of an earlier release runs this as a search, so it asks for little. All nodes then use their own counts.</summary>
-    private static async ValueTask<CorpusStatistics?> CountAsync(
-        PreparedSearch search, QueryTarget target, ReadPoint at, CancellationToken ct) =>
-        (await target.Node.SearchAsync(RequestOf(search, target, at, null) with { CountsTerms = true, TopK = 1, OutputFields = [] }, ct))
-            .Statistics;
+    private static ValueTask<SearchResult> CountAsync(PreparedSearch search, QueryTarget target, ReadPoint at, CancellationToken ct) =>
+        target.Node.SearchAsync(RequestOf(search, target, at, null) with { CountsTerms = true, TopK = 1, OutputFields = [] }, ct);
 
     /// <summary>Halves go away from zero, as in Milvus: 0.125 is 0.13.</summary>
     internal static float Rounded(float score, int decimals)

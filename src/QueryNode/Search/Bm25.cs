@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Index.Bitmaps;
@@ -45,9 +46,14 @@ internal sealed class Bm25
     /// <summary>Setting them replaces the parts that were added, and must precede the first <see cref="QueryAt"/>.</summary>
     public CorpusStatistics Statistics
     {
-        get => new(_documents, _totalLength, [.. _documentFrequency]);
+        get => new(_documents, _totalLength, [.. _documentFrequency]) { Weights = _weights };
         set
         {
+            if (value.DocumentFrequencies.Length != _tokens.Length)
+            {
+                throw MiniMilvusException.Invalid("search iterator: expected the query text of its first page, found another");
+            }
+
             (_documents, _totalLength) = (value.Documents, value.Length);
             value.DocumentFrequencies.CopyTo(_documentFrequency);
         }

@@ -24,7 +24,8 @@ internal sealed class SearchJobs(
         {
             // Scores depend on the statistics of all segments, so a separate first pass collects them.
             var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
-            _bm25 = new Bm25(Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params)), request.ByteQueries);
+            var weights = request.Statistics?.Weights ?? Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params));
+            _bm25 = new Bm25(weights, request.ByteQueries);
             await segments.CountTermsAsync(_bm25, request.Statistics is null ? CountTermsAsync : null, ct);
             if (request.CountsTerms)
             {

@@ -202,11 +202,15 @@ internal static class QueryWire
                 : null,
         };
 
-    private static Wire.CorpusStatistics? ToWire(Core.Query.CorpusStatistics? s) =>
-        s is null ? null : new() { Documents = s.Documents, Length = s.Length, DocumentFrequencies = { s.DocumentFrequencies } };
+    private static Wire.CorpusStatistics? ToWire(Core.Query.CorpusStatistics? s) => s switch
+    {
+        null => null,
+        { Weights: var (k1, b) } => new(ToWire(s with { Weights = null })) { K1 = k1, B = b },
+        _ => new() { Documents = s.Documents, Length = s.Length, DocumentFrequencies = { s.DocumentFrequencies } },
+    };
 
     private static Core.Query.CorpusStatistics? FromWire(Wire.CorpusStatistics? s) =>
-        s is null ? null : new(s.Documents, s.Length, [.. s.DocumentFrequencies]);
+        s is null ? null : new(s.Documents, s.Length, [.. s.DocumentFrequencies]) { Weights = s.HasK1 ? new(s.K1, s.B) : null };
 
     private static void AddCut(ReadCut cut, MapField<string, ulong> wire)
     {

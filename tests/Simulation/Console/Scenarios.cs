@@ -39,6 +39,7 @@ internal static class Scenarios
         ["rot"] = new(RotRun.Run, RotRun.Required),
         ["memory"] = new(MemoryRun.Run, _ => [Happened.ColdRead, Happened.Compacted]),
         ["consistency"] = new(ConsistencyRun.Run),
+        ["iterators"] = new(IteratorRun.Run, From(4, IteratorRun.LeftSnapshot, IteratorRun.IndexReplaced, Happened.SegmentEvicted)),
         ["updates"] = new(PartialUpsertRun.Run),
     };
 

@@ -310,7 +310,7 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
 
     public async Task<Reply<T>> CallAsync<T>(
         SimCluster cluster, string rpc, bool mayLose, Func<MilvusGrpcService, ServerCallContext, Task<T>> call, Func<T, Status> status,
-        SimNode? proxy = null)
+        SimNode? proxy = null, bool mayBeInvalid = false)
         where T : class, IMessage<T>, new()
     {
         proxy ??= world.PickProxy();
@@ -347,7 +347,7 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
             }
             else
             {
-                if (found.Code == InvalidParameter)
+                if (found.Code == InvalidParameter && !mayBeInvalid)
                 {
                     world.Violations.Add("a valid request is not refused as invalid", $"{name}: {rpc}: {found.Reason}");
                 }

@@ -129,5 +129,5 @@ internal static class Wire
     public static T Sent<T>(this T message)
         where T : IMessage<T>, new() => new MessageParser<T>(() => new T()).ParseFrom(message.ToByteArray());
 
-    private static KeyValuePair Pair(string key, object value) => new() { Key = key, Value = $"{value}" };
+    public static KeyValuePair Pair(string key, object value) => new() { Key = key, Value = $"{value}" };
 }

@@ -27,6 +27,9 @@ public static class ProtocolVersion
     /// <summary>Adds BM25 statistics that are summed over query nodes, and the iterator tokens that depend on them.</summary>
     public const int Sixth = 6;
 
+    /// <summary>Adds iterator tokens that keep the metric and the BM25 statistics of their first page.</summary>
+    internal const int Seventh = 7;
+
     /// <summary>The version of this release.</summary>
-    public const int Current = Sixth;
+    public const int Current = Seventh;
 }
