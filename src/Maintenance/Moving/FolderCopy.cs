@@ -43,6 +43,11 @@ internal sealed class FolderCopy(IDisk folder, IObjectStore files, IObjectStore 
             return own.IsInactive ? own with { Move = null } : own;
         }
 
+        if (own.IsInactive && there is { Move.To: MetadataStoreKind.Bucket } && there.Id == own.Id)
+        {
+            return there; // The last put of a killed attempt has arrived since the command looked.
+        }
+
         // An attempt opens the metadata journal before it reserves the bucket. The mover checks what the journal holds.
         var content = there is not null ? $"deployment {there.Id}" : await bucket.ListAsync("", ct)
             .Where(info => !StartsWithAny(info.Key, BucketJournal.ServerPrefix, ConditionalPutProbe.Scratch))
