@@ -121,6 +121,39 @@ public sealed class PostingTests
         Assert.InRange(found, 200, int.MaxValue);
     }
 
+    [Theory]
+    [InlineData("phrase_match(text, 'red fox')", false, true)]
+    [InlineData("phrase_match(text, 'red fox')", true, true)]
+    [InlineData("id >= 100 and phrase_match(text, 'blue whale')", false, true)]
+    [InlineData("id >= 100 and phrase_match(text, 'blue whale')", true, true)]
+    [InlineData("not phrase_match(text, 'red fox')", false, true)]
+    [InlineData("phrase_match(text, 'fox red') or id == 7", false, true)]
+    [InlineData("phrase_match(text, 'whale blue')", false, false)]
+    public void Order_of_a_common_phrase_is_tested_only_for_the_rows_that_a_read_asks_about(string text, bool inKeyOrder, bool isDeferred)
+    {
+        const int Rows = 12_000;
+        var segment = GrowingSegment.Create(new SegmentId(1), World.Partition, s_schema, _ => default, new QueryNodeOptions());
+        Append(0, Rows);
+        Extend(segment);
+        Append(Rows, 20); // These rows have no index.
+        var analyzed = 0;
+        var analyzer = new TextAnalyzer(row =>
+        {
+            analyzed++;
+            return s_analyzer.Analyze(row);
+        });
+        var filter = ColumnPredicate.Compile(TextFilter.WithAnalyzers(FilterExpression.Parse(text, s_schema)!, _ => analyzer));
+
+        var lazy = VisibleRows.At(segment, Timestamp.Max, filter, wanted: 10, isInKeyOrder: inKeyOrder);
+
+        Assert.Equal((isDeferred, isDeferred), (lazy.Recheck is not null, analyzed < 100));
+        var (all, rows) = (VisibleRows.At(segment, Timestamp.Max, filter), Enumerable.Range(100, Rows - 80).ToList());
+        Assert.Equal(rows.Where(all.Contains), rows.Where(row => lazy.Contains(row) && lazy.Recheck?.Invoke(row) != false));
+
+        void Append(int first, int count) => segment.Append(Batch([.. Enumerable.Range(first, count)],
+            i => i % 23 == 1 ? "a blue whale" : i % 3 == 0 ? "a fox red" : "a red fox", _ => default), new Timestamp(9), 0);
+    }
+
     [Fact]
     public void A_search_measures_the_rows_that_may_be_good_enough_alone()
     {

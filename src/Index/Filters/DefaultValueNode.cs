@@ -15,6 +15,8 @@ internal sealed class DefaultValueNode(FieldSchema field, PredicateNode inner) :
 
     public override bool IsRowWise => inner.IsRowWise;
 
+    public override bool AnalyzesText => inner.AnalyzesText;
+
     public static PredicateNode Wrap(FieldSchema field, PredicateNode inner) =>
         field.DefaultValueJson is null ? inner : new DefaultValueNode(field, inner);
 

@@ -32,6 +32,7 @@ internal interface IFilterSource
 /// indexed                      on the dictionary, and on the newest rows, which have no index yet
 /// not indexed, and narrow      on all remaining rows
 /// not indexed, and wide        later, only on the rows that the read is about to return
+/// a phrase                     its tokens in the text index, and then their order as a condition that is not indexed
 /// </code>
 /// </summary>
 /// <param name="seed">The seed for random_sample.</param>
@@ -74,10 +75,10 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
     {
         ImmutableArray<PredicateNode> deferred = [];
         IEnumerable<PredicateNode> comparisons = bounds.Comparisons;
-        foreach (PredicateNode part in CheapestFirst([.. bounds.Others], rows))
+        foreach (PredicateNode part in CheapestFirst([.. bounds.Others.SelectMany(Conjuncts)], rows))
         {
             long cost = IsSlow(part) ? Math.Min(CostOf(part, segment, rows.Length), rows.Count()) : 0;
-            bool isScan = cost > rows.Length / ColumnarSpeedup;
+            bool isScan = cost > rows.Length / ColumnarSpeedup || part.AnalyzesText;
 
             // With SingleTestCost matches in a sample of this size, both ways cost the same.
             int sample = (int)Math.Min(cost / (wanted + SampleRows), SampleRowsMax);
@@ -107,9 +108,9 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
     public Func<int, bool>? Apply(ColumnPredicate predicate, BitSet rows, long? wanted)
     {
         ImmutableArray<PredicateNode> deferred = [];
-        long costMax = TestsPerWantedRow * (wanted + SampleRows) ?? long.MaxValue;
-        foreach (PredicateNode part in CheapestFirst(predicate.Root is AndOrNode { IsAnd: true } all ? all.Parts : [predicate.Root], rows))
+        foreach (PredicateNode part in CheapestFirst([.. Conjuncts(predicate.Root)], rows))
         {
+            long costMax = (part.AnalyzesText ? 1 : TestsPerWantedRow) * (wanted + SampleRows) ?? long.MaxValue;
             bool isCostly = part.IsRowWise && CostOf(part, segment, rows.Length) > costMax && rows.Count() > costMax;
             if (isCostly && IsWide(new AndOrNode(deferred.Add(part), isAnd: true), rows)) deferred = deferred.Add(part);
             else Narrow(part, rows);
@@ -119,14 +120,18 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         return deferred.IsEmpty ? null : row => Matches(rest, row);
     }
 
+    private static IEnumerable<PredicateNode> Conjuncts(PredicateNode node) =>
+        node is AndOrNode { IsAnd: true } all ? all.Parts.SelectMany(Conjuncts) : [node];
+
     private ImmutableArray<PredicateNode> CheapestFirst(ImmutableArray<PredicateNode> parts, BitSet rows) => parts.Length == 1
         ? parts
-        : [.. parts.OrderBy(part => CostOf(part, segment, rows.Length) * (part.IsRowWise ? ColumnarSpeedup : 1))];
+        : [.. parts.OrderBy(part =>
+            (part.AnalyzesText, CostOf(part, segment, rows.Length) * (part.IsRowWise ? ColumnarSpeedup : 1)))];
 
     private static bool IsSlow(PredicateNode node) =>
         node is AndOrNode both ? both.Parts.Any(IsSlow) : node.IsRowWise || node is IndexedNode { Key.Field.Type: DataType.VarChar };
 
-    /// <summary>False for text matching, which would analyze the row instead of using its postings.</summary>
+    /// <summary>False for text_match, which would analyze the row instead of using its postings.</summary>
     private static bool CanTestSingly(PredicateNode node) =>
         node is AndOrNode both ? both.Parts.All(CanTestSingly) : node.IsRowWise || node is IndexedNode or FieldNullNode;
 

@@ -29,9 +29,27 @@ internal sealed class KnownWords(FindWords find)
     }
 }
 
+/// <summary>Excludes the rows that lack a token of a phrase, as far as the text index tells. It reads no text.</summary>
+internal sealed class PhraseTokensNode(FieldId field, TextQuery query) : PredicateNode
+{
+    public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
+    {
+        SetAll(into, batch.Rows);
+        if (batch.Words?.RowsOf(field, query) is not { } hits) return;
+        for (int i = 0; i < batch.Rows; i++)
+        {
+            if (batch.NumberOf(i) is var row && row < hits.Length && !hits.Get(row)) into[i >> 6] &= ~(1UL << i);
+        }
+    }
+}
+
 /// <summary>Evaluates text_match or phrase_match. Unindexed rows are scanned.</summary>
 internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) : PredicateNode
 {
+    public override bool IsRowWise => query.HasOrder;
+
+    public override bool AnalyzesText => query.HasOrder;
+
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
     {
         into.Clear();
