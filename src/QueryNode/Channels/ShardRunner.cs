@@ -245,8 +245,9 @@ internal sealed class ShardRunner(
         Volatile.Write(ref _phase, (int)ShardPhase.CatchingUp);
         _shard = shard;
         Log.TargetLoaded(logger, channel, shard.Snapshot.Sealed.Length + shard.Snapshot.Cold.Length, from);
+        view = CatalogSnapshot.Empty; // This method runs as long as the shard, and would keep records that are dropped later.
         await Concurrently.UntilFirstEndsAsync(
-            stop => [TailAsync(shard, feed, damaged, stop), handoff.FollowAsync(catalog, view, stop), lazy.RunAsync(stop)], ct);
+            stop => [TailAsync(shard, feed, damaged, stop), handoff.FollowAsync(catalog, catalog.Current, stop), lazy.RunAsync(stop)], ct);
 
         LogPosition Needed() => LogPosition.Min(feed.Needed, handoff.NeedsLogFrom(catalog.Current)) is var position && position > start
             ? position

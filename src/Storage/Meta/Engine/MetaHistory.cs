@@ -11,11 +11,17 @@ namespace MiniMilvus.Storage.Meta;
 /// </summary>
 internal sealed class MetaHistory(int revisionsMax)
 {
+    /// <summary>A collection's record can have 100 KB, and each change keeps another copy of it here.</summary>
+    private const long BytesMax = 4 << 20;
+
+    /// <summary>Kept whatever their size, so that a few large transactions do not make every watcher list again.</summary>
+    private const int RevisionsMin = 16;
+
     private const int BatchesPerPull = 256;
     private readonly Lock _lock = new();
     private readonly Dictionary<long, MetaWatchBatch> _batches = [];
     private readonly LevelWaiters _published = new(0);
-    private long _first = 1;
+    private long _first = 1, _bytes;
 
     /// <summary>Starts at a recovered revision, without what led to it.</summary>
     public void Begin(long revision)
@@ -35,9 +41,11 @@ internal sealed class MetaHistory(int revisionsMax)
             }
 
             _batches.Add(revision, new MetaWatchBatch(revision, events));
-            if (_batches.Count > revisionsMax)
+            _bytes += BytesOf(events);
+            while (_batches.Count > revisionsMax || (_bytes > BytesMax && _batches.Count > RevisionsMin))
             {
-                _batches.Remove(_first++);
+                _batches.Remove(_first++, out var oldest);
+                _bytes -= BytesOf(oldest!.Events);
             }
         }
 
@@ -76,6 +84,8 @@ internal sealed class MetaHistory(int revisionsMax)
             await _published.WaitAsync(seen + 1, ct);
         }
     }
+
+    private static long BytesOf(ImmutableArray<MetaEvent> events) => events.Sum(e => (long)e.Entry.Value.Length);
 
     private (List<MetaWatchBatch> Batches, long Seen) Pull(string prefix, long next)
     {
