@@ -43,14 +43,14 @@ internal sealed class OutputFields
         var names = new List<string>();
         var keys = ImmutableSortedSet.CreateBuilder<string>(StringComparer.Ordinal);
         var wholeDynamic = false;
-        foreach (var name in requested.Select(n => n.Trim()))
+        foreach (var name in requested.Select(n => n.Trim()).Distinct())
         {
             if (name == "*")
             {
                 foreach (var field in schema.Fields.Where(f => f.Function is null))
                 {
                     Add(fields, field);
-                    AddName(names, field.Struct?.Name ?? field.Name);
+                    names.Add(field.Struct?.Name ?? field.Name);
                     wholeDynamic |= field.IsDynamic;
                 }
             }
@@ -62,18 +62,18 @@ internal sealed class OutputFields
                 }
 
                 Add(fields, field);
-                AddName(names, field.Struct?.Name ?? name); // Clients look for the array, which has just these parts then.
+                names.Add(field.Struct?.Name ?? name); // Clients look for the array, which has just these parts then.
                 wholeDynamic |= field.IsDynamic;
             }
             else if (schema.PartsOf(name).ToList() is { Count: > 0 } parts)
             {
                 parts.ForEach(part => Add(fields, part));
-                AddName(names, name);
+                names.Add(name);
             }
             else if (DynamicKey(name) is { } key && schema.DynamicField is { } dynamicField)
             {
                 Add(fields, dynamicField);
-                AddName(names, key);
+                names.Add(key);
                 keys.Add(key);
             }
             else
@@ -85,11 +85,11 @@ internal sealed class OutputFields
 
         if (withKey)
         {
-            AddName(names, schema.PrimaryKey.Name);
+            names.Add(schema.PrimaryKey.Name);
             Add(fields, schema.PrimaryKey);
         }
 
-        return new OutputFields([.. fields], [.. names], wholeDynamic ? [] : keys.ToImmutable());
+        return new OutputFields([.. fields], [.. names.Distinct()], wholeDynamic ? [] : keys.ToImmutable());
     }
 
     /// <param name="columns">One column for each of <see cref="Ids"/>, in any order.</param>
@@ -108,14 +108,6 @@ internal sealed class OutputFields
         if (!fields.Contains(field))
         {
             fields.Add(field);
-        }
-    }
-
-    private static void AddName(List<string> names, string name)
-    {
-        if (!names.Contains(name))
-        {
-            names.Add(name);
         }
     }
 

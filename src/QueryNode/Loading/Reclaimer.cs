@@ -44,9 +44,10 @@ internal sealed class Reclaimer(ShardRunners shards, ShardParts parts, TimeProvi
         expired.Union(idle).Take(Math.Max(expired.Count, idle.Count - _idleShardsMax)).ToList().ForEach(shards.Close);
     }
 
+    /// <summary>An idle index costs memory, and work for each insert, also in a shard that no filter reads any more.</summary>
     private void DropFilterIndexes()
     {
-        foreach (var runner in parts.Sealed.IndexFullness < 1 ? [] : InOrder(shards.All).TakeWhile(_ => parts.Sealed.IndexFullness >= 1))
+        foreach (var runner in parts.Sealed.IndexFullness < 1 ? shards.All : InOrder(shards.All))
         {
             runner.Ready?.OnFiltered([]);
         }
