@@ -2,7 +2,7 @@
 # One image for every role. By default one process runs them all, with the log, the metadata and the segments in /data.
 FROM mcr.microsoft.com/dotnet/sdk:10.0-aot AS build
 WORKDIR /source
-COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols.txt .editorconfig ./
+COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols*.txt .editorconfig ./
 COPY LICENSE THIRD-PARTY-NOTICES.md ./
 COPY src ./src
 # Composite or Native (docs/operating/running.md).

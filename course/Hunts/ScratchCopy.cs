@@ -16,6 +16,7 @@ internal static class ScratchCopy
     private static readonly string[] s_buildFiles =
     [
         "global.json", "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "BannedSymbols.txt",
+        "BannedSymbols.Simulated.txt",
         "src/Host/ReadyToRun/ReadyToRun.targets", "src/Release.targets", "tests/AnyDisk.cs", "tests/NoRehearsals.cs",
         "tests/PoisonedMemory.cs",
     ];

@@ -35,7 +35,7 @@ public sealed partial class MilvusClient
             ShardsNum = shardsNum,
             ConsistencyLevel = (Contracts.Wire.Common.ConsistencyLevel)consistencyLevel,
         };
-        await Service.CreateCollectionAsync(request, Options(cancellationToken));
+        await Service.CreateCollectionAsync(request, Options(cancellationToken)).ConfigureAwait(false);
         return GetCollection(collectionName);
     }
 
@@ -43,20 +43,21 @@ public sealed partial class MilvusClient
     public async Task<bool> HasCollectionAsync(string collectionName, CancellationToken cancellationToken = default)
     {
         var response = await Service.HasCollectionAsync(
-            new HasCollectionRequest { CollectionName = collectionName }, Options(cancellationToken));
+            new HasCollectionRequest { CollectionName = collectionName }, Options(cancellationToken)).ConfigureAwait(false);
         return response.Value;
     }
 
     /// <summary>Drops a collection with its rows.</summary>
     public async Task DropCollectionAsync(string collectionName, CancellationToken cancellationToken = default)
     {
-        await Service.DropCollectionAsync(new DropCollectionRequest { CollectionName = collectionName }, Options(cancellationToken));
+        await Service.DropCollectionAsync(new DropCollectionRequest { CollectionName = collectionName }, Options(cancellationToken))
+            .ConfigureAwait(false);
     }
 
     /// <summary>The collections of the database.</summary>
     public async Task<IReadOnlyList<MilvusCollectionInfo>> ListCollectionsAsync(CancellationToken cancellationToken = default)
     {
-        var response = await Service.ShowCollectionsAsync(new ShowCollectionsRequest(), Options(cancellationToken));
+        var response = await Service.ShowCollectionsAsync(new ShowCollectionsRequest(), Options(cancellationToken)).ConfigureAwait(false);
         return [
             .. response.CollectionNames.Select(
                 (name, i) => new MilvusCollectionInfo(name, response.CollectionIds[i], response.CreatedTimestamps[i]))];
@@ -79,7 +80,8 @@ public sealed partial class MilvusClient
     /// <summary>The name of the collection behind an alias. Error: code 1600, no such alias.</summary>
     public async Task<string> DescribeAliasAsync(string alias, CancellationToken cancellationToken = default)
     {
-        var response = await Service.DescribeAliasAsync(new DescribeAliasRequest { Alias = alias }, Options(cancellationToken));
+        var response = await Service.DescribeAliasAsync(new DescribeAliasRequest { Alias = alias }, Options(cancellationToken))
+            .ConfigureAwait(false);
         return response.Collection;
     }
 
@@ -87,7 +89,7 @@ public sealed partial class MilvusClient
     public async Task<IReadOnlyList<string>> ListAliasesAsync(string collectionName, CancellationToken cancellationToken = default)
     {
         var response = await Service.ListAliasesAsync(
-            new ListAliasesRequest { CollectionName = collectionName }, Options(cancellationToken));
+            new ListAliasesRequest { CollectionName = collectionName }, Options(cancellationToken)).ConfigureAwait(false);
         return response.Aliases;
     }
 
@@ -102,7 +104,7 @@ public sealed partial class MilvusClient
     /// <summary>The databases of the server.</summary>
     public async Task<IReadOnlyList<string>> ListDatabasesAsync(CancellationToken cancellationToken = default)
     {
-        var response = await Service.ListDatabasesAsync(new ListDatabasesRequest(), Options(cancellationToken));
+        var response = await Service.ListDatabasesAsync(new ListDatabasesRequest(), Options(cancellationToken)).ConfigureAwait(false);
         return response.DbNames;
     }
 }

@@ -11,7 +11,7 @@ public sealed partial class MilvusClient
     public async Task<PrewarmTaskInfo> DescribePrewarmTaskAsync(string taskId, CancellationToken cancellationToken = default)
     {
         var response = await Service.DescribePrewarmTaskAsync(
-            new DescribePrewarmTaskRequest { TaskID = taskId }, Options(cancellationToken));
+            new DescribePrewarmTaskRequest { TaskID = taskId }, Options(cancellationToken)).ConfigureAwait(false);
         return new PrewarmTaskInfo((PrewarmState)response.State, response.Progress, response.ErrorMessage);
     }
 
@@ -20,7 +20,7 @@ public sealed partial class MilvusClient
     public Task WaitForPrewarmAsync(
         string taskId, TimeSpan? waitingInterval = null, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         PollAsync(
-            async ct => await DescribePrewarmTaskAsync(taskId, ct) switch
+            async ct => await DescribePrewarmTaskAsync(taskId, ct).ConfigureAwait(false) switch
             {
                 { State: PrewarmState.Failed } task =>
                     throw new MilvusException(SegmentLoadFailedCode, $"Prewarm task {taskId} failed: {task.ErrorMessage}"),

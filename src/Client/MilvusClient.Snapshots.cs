@@ -9,7 +9,7 @@ public sealed partial class MilvusClient
     public async Task<RestoreSnapshotJob> GetRestoreSnapshotStateAsync(long jobId, CancellationToken cancellationToken = default)
     {
         var response = await Service.GetRestoreSnapshotStateAsync(
-            new GetRestoreSnapshotStateRequest { JobId = jobId }, Options(cancellationToken));
+            new GetRestoreSnapshotStateRequest { JobId = jobId }, Options(cancellationToken)).ConfigureAwait(false);
         return RestoreSnapshotJob.FromWire(response.Info);
     }
 

@@ -5,6 +5,7 @@ using System.Text;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
+using Microsoft.Extensions.Logging;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Milvus;
@@ -27,6 +28,7 @@ public sealed partial class MilvusClient : IDisposable
     private static readonly TimeSpan DefaultPollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly GrpcChannel? _ownedChannel;
+    private readonly ILoggerFactory? _loggers;
     private readonly Metadata? _headers;
     private ulong _lastWrite;
 
@@ -69,6 +71,7 @@ public sealed partial class MilvusClient : IDisposable
 
     internal MilvusClient(MilvusClientOptions options, CallInvoker invoker, Uri? endpoint = null)
     {
+        _loggers = options.LoggerFactory;
         invoker = invoker.Intercept(new CallInterceptor(options, invoker, endpoint));
         Service = new MilvusService.MilvusServiceClient(invoker);
         Subscriptions = new SubscriptionService.SubscriptionServiceClient(invoker);
@@ -118,19 +121,31 @@ public sealed partial class MilvusClient : IDisposable
     /// <summary>The version that the server reports.</summary>
     public async Task<string> GetVersionAsync(CancellationToken cancellationToken = default)
     {
-        var response = await Service.GetVersionAsync(new GetVersionRequest(), Options(cancellationToken));
+        var response = await Service.GetVersionAsync(new GetVersionRequest(), Options(cancellationToken)).ConfigureAwait(false);
         return response.Version;
     }
 
     /// <summary>Whether the server is ready to serve.</summary>
     public async Task<MilvusHealthState> HealthAsync(CancellationToken cancellationToken = default)
     {
-        var response = await Service.CheckHealthAsync(new CheckHealthRequest(), Options(cancellationToken));
+        var response = await Service.CheckHealthAsync(new CheckHealthRequest(), Options(cancellationToken)).ConfigureAwait(false);
         return new MilvusHealthState(response.IsHealthy, response.Reasons);
     }
 
     /// <summary>Closes the connection, unless the channel was passed in.</summary>
     public void Dispose() => _ownedChannel?.Dispose();
+
+    /// <summary>A program without a logger sees the warning in its debugger's output.</summary>
+    internal void Warn(string text)
+    {
+        if (_loggers is null)
+        {
+            System.Diagnostics.Trace.TraceWarning(text);
+            return;
+        }
+
+        Log.Warning(_loggers.CreateLogger<MilvusClient>(), text);
+    }
 
     internal CallOptions Options(CancellationToken ct) => new(_headers, cancellationToken: ct);
 
@@ -157,13 +172,13 @@ public sealed partial class MilvusClient : IDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, late.Token);
         try
         {
-            while (!await probe(either.Token))
+            while (!await probe(either.Token).ConfigureAwait(false))
             {
                 if (timeout is { } limit && limit >= TimeSpan.Zero && Time.GetElapsedTime(start) >= limit)
                 {
                     throw TooLate();
                 }
-                await Task.Delay(interval ?? DefaultPollInterval, Time, either.Token);
+                await Task.Delay(interval ?? DefaultPollInterval, Time, either.Token).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or RpcException
@@ -199,7 +214,7 @@ public sealed partial class MilvusClient : IDisposable
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(context.DnsEndPoint, ct);
+            await socket.ConnectAsync(context.DnsEndPoint, ct).ConfigureAwait(false);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch

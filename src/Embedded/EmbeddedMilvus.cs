@@ -45,7 +45,7 @@ public sealed class EmbeddedMilvus : IAsyncDisposable, IDisposable
         var folder = Directory.CreateTempSubdirectory("minimilvus-").FullName;
         try
         {
-            return await OpenAsync(folder, isTemporary: true, options ?? new(), cancellationToken);
+            return await OpenAsync(folder, isTemporary: true, options ?? new(), cancellationToken).ConfigureAwait(false);
         }
         catch
         {
@@ -66,15 +66,15 @@ public sealed class EmbeddedMilvus : IAsyncDisposable, IDisposable
             var logs = options.LoggerFactory ?? NullLoggerFactory.Instance;
             var client = options.Client with { LoggerFactory = options.Client.LoggerFactory ?? logs };
             client.Validate();
-            var engine = await Engine.StartAsync(EmbeddedSettings.Bind(folder, options.Settings), logs, ct);
+            var engine = await Engine.StartAsync(EmbeddedSettings.Bind(folder, options.Settings), logs, ct).ConfigureAwait(false);
             return new EmbeddedMilvus(folder, isTemporary, engine, client);
         });
 
     private async Task CloseAsync(bool isTemporary)
     {
-        await _invoker.DisposeAsync();
+        await _invoker.DisposeAsync().ConfigureAwait(false);
         Client.Dispose();
-        await _engine.DisposeAsync();
+        await _engine.DisposeAsync().ConfigureAwait(false);
         if (isTemporary)
         {
             Directory.Delete(Folder, recursive: true);

@@ -26,21 +26,21 @@ internal sealed class Engine(RoleHost roles) : IAsyncDisposable
         try
         {
             RequiredPackages.Check(options);
-            await roles.OpenAsync(logs, ct);
-            await RequiredPackages.CheckAsync(roles.Meta, ct);
-            await roles.StartAsync("embedded", ct);
+            await roles.OpenAsync(logs, ct).ConfigureAwait(false);
+            await RequiredPackages.CheckAsync(roles.Meta, ct).ConfigureAwait(false);
+            await roles.StartAsync("embedded", ct).ConfigureAwait(false);
             return engine;
         }
         catch
         {
-            await engine.DisposeAsync();
+            await engine.DisposeAsync().ConfigureAwait(false);
             throw;
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        await roles.StopServingAsync();
-        await roles.DisposeAsync();
+        await roles.StopServingAsync().ConfigureAwait(false);
+        await roles.DisposeAsync().ConfigureAwait(false);
     }
 }

@@ -31,7 +31,8 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
         var response = ThreadPoolWork.Run(() => CallAsync(method, options, async context =>
         {
             var handler = Handler<UnaryServerMethod<TRequest, TResponse>>(method);
-            var result = await handler(Copy(request, method.RequestMarshaller, TransportLimits.RequestBytesMax), context);
+            var result = await handler(Copy(request, method.RequestMarshaller, TransportLimits.RequestBytesMax), context)
+                .ConfigureAwait(false);
             return Copy(result, method.ResponseMarshaller, TransportLimits.ResponseBytesMax);
         }));
         return new(response, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess, () => Metadata.Empty, () => { });
@@ -51,7 +52,7 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
         _ = stream.CompleteAfterAsync(ThreadPoolWork.Run(() => CallAsync(method, streamOptions, async context =>
         {
             var handler = Handler<ServerStreamingServerMethod<TRequest, TResponse>>(method);
-            await handler(Copy(request, method.RequestMarshaller, TransportLimits.RequestBytesMax), stream, context);
+            await handler(Copy(request, method.RequestMarshaller, TransportLimits.RequestBytesMax), stream, context).ConfigureAwait(false);
             return stream;
         })));
         return new(stream, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess, () => Metadata.Empty, () =>
@@ -80,7 +81,7 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
         using (var drain = new CancellationTokenSource(HostLimits.DrainTime, time))
         using (drain.Token.Register(_abort.Cancel))
         {
-            await _drained.Task;
+            await _drained.Task.ConfigureAwait(false);
         }
 
         _abort.Dispose();
@@ -109,12 +110,12 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
             cancel.Token.ThrowIfCancellationRequested();
             if (engine.Failed.IsCompleted)
             {
-                var cause = await engine.Failed;
+                var cause = await engine.Failed.ConfigureAwait(false);
                 var detail = $"the embedded database has failed; dispose it and open it again: {cause.Message}";
                 throw new RpcException(new Status(StatusCode.FailedPrecondition, detail, cause));
             }
 
-            return await handle(new InProcessCallContext(method.FullName, options, cancel.Token));
+            return await handle(new InProcessCallContext(method.FullName, options, cancel.Token)).ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
         {

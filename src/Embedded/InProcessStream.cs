@@ -17,17 +17,17 @@ internal sealed class InProcessStream<T>(Func<T, T> copy, CancellationToken ct) 
     public async Task WriteAsync(T message, CancellationToken cancellationToken)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, cancellationToken);
-        await _responses.Writer.WriteAsync(copy(message), either.Token);
+        await _responses.Writer.WriteAsync(copy(message), either.Token).ConfigureAwait(false);
     }
 
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
-        if (!await _responses.Reader.WaitToReadAsync(cancellationToken))
+        if (!await _responses.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
         {
             return false;
         }
 
-        Current = await _responses.Reader.ReadAsync(cancellationToken);
+        Current = await _responses.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
         return true;
     }
 
@@ -36,7 +36,7 @@ internal sealed class InProcessStream<T>(Func<T, T> copy, CancellationToken ct) 
     {
         try
         {
-            await handler;
+            await handler.ConfigureAwait(false);
             _responses.Writer.Complete();
         }
         catch (Exception e)

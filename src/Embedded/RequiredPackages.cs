@@ -28,8 +28,10 @@ internal static class RequiredPackages
 
     public static async Task CheckAsync(IMetaStore meta, CancellationToken ct)
     {
-        var collections = (await meta.RangeAsync(CatalogKeys.CollectionPrefix, ct)).Entries.Select(CatalogCodec.Collection);
-        var snapshots = (await meta.RangeAsync(CatalogKeys.SnapshotPrefix, ct)).Entries.Select(e => CatalogCodec.Snapshot(e).Contents);
+        var collections = (await meta.RangeAsync(CatalogKeys.CollectionPrefix, ct).ConfigureAwait(false))
+            .Entries.Select(CatalogCodec.Collection);
+        var snapshots = (await meta.RangeAsync(CatalogKeys.SnapshotPrefix, ct).ConfigureAwait(false))
+            .Entries.Select(e => CatalogCodec.Snapshot(e).Contents);
         foreach (var collection in collections.Concat(snapshots))
         {
             foreach (var field in collection.Schema.Fields.Concat(collection.NextSchema?.Fields ?? []))
@@ -38,7 +40,7 @@ internal static class RequiredPackages
             }
         }
 
-        var imports = (await meta.RangeAsync(CatalogKeys.ImportPrefix, ct)).Entries.Select(CatalogCodec.Import);
+        var imports = (await meta.RangeAsync(CatalogKeys.ImportPrefix, ct).ConfigureAwait(false)).Entries.Select(CatalogCodec.Import);
         foreach (var file in imports.Where(import => !import.HasEnded).SelectMany(import => import.Files))
         {
             RowSources.Check(file.Paths);

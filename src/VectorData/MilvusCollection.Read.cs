@@ -14,7 +14,12 @@ public partial class MilvusCollection<TKey, TRecord>
         TKey key, RecordRetrievalOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return await GetAsync([key], options, cancellationToken).FirstOrDefaultAsync(cancellationToken);
+        await foreach (var record in GetAsync([key], options, cancellationToken).ConfigureAwait(false))
+        {
+            return record;
+        }
+
+        return null;
     }
 
     /// <summary>Returns the records that exist, in the order of their keys in <paramref name="keys"/>.</summary>
@@ -39,25 +44,30 @@ public partial class MilvusCollection<TKey, TRecord>
         }
 
         var count = int.CreateSaturating((long)options.Skip + top);
-        IAsyncEnumerable<TRecord> records;
+        var level = _options.ConsistencyLevel;
         if (order is null or [])
         {
-            records = _remote.QueryAsync(template, fields, count, _options.ConsistencyLevel, cancellationToken)
-                .SelectMany(page => _mapper.Read<TRecord>(page, options.IncludeVectors)).Skip(options.Skip);
-        }
-        else
-        {
-            // Milvus 2.6 cannot sort. Only the sort columns of all matching rows are transferred.
-            var sort = new TopKeys(_mapper.Key, order, count);
-            await foreach (var page in _remote.QueryAsync(template, sort.Fields, null, _options.ConsistencyLevel, cancellationToken))
+            var read = 0;
+            await foreach (var page in _remote.QueryAsync(template, fields, count, level, cancellationToken).ConfigureAwait(false))
             {
-                sort.Add(page);
+                foreach (var record in _mapper.Read<TRecord>(page, options.IncludeVectors).Where(_ => read++ >= options.Skip))
+                {
+                    yield return record;
+                }
             }
 
-            records = ReadByKeysAsync(sort.Sorted().Skip(options.Skip), template, options.IncludeVectors, cancellationToken);
+            yield break;
         }
 
-        await foreach (var record in records)
+        // Milvus 2.6 cannot sort. Only the sort columns of all matching rows are transferred.
+        var sort = new TopKeys(_mapper.Key, order, count);
+        await foreach (var page in _remote.QueryAsync(template, sort.Fields, null, level, cancellationToken).ConfigureAwait(false))
+        {
+            sort.Add(page);
+        }
+
+        var records = ReadByKeysAsync(sort.Sorted().Skip(options.Skip), template, options.IncludeVectors, cancellationToken);
+        await foreach (var record in records.ConfigureAwait(false))
         {
             yield return record;
         }
@@ -69,11 +79,18 @@ public partial class MilvusCollection<TKey, TRecord>
         var fields = _mapper.OutputFields(includeVectors);
         foreach (var wanted in keys.Chunk(RemoteCollection.PageRows))
         {
-            var found = await _remote
-                .QueryAsync(filter.WithKeys(_mapper.Key, wanted), fields, RemoteCollection.PageRows, _options.ConsistencyLevel, ct)
-                .SelectMany(page => _mapper.Key.ReadStored(page).Zip(_mapper.Read<TRecord>(page, includeVectors)))
-                .ToLookupAsync(row => row.First, row => row.Second, cancellationToken: ct);
-            foreach (var record in wanted.SelectMany(key => found[key].Take(1)))
+            var found = new Dictionary<object, TRecord>();
+            var pages = _remote.QueryAsync(
+                filter.WithKeys(_mapper.Key, wanted), fields, RemoteCollection.PageRows, _options.ConsistencyLevel, ct);
+            await foreach (var page in pages.ConfigureAwait(false))
+            {
+                foreach (var (key, record) in _mapper.Key.ReadStored(page).Zip(_mapper.Read<TRecord>(page, includeVectors)))
+                {
+                    found.TryAdd(key!, record);
+                }
+            }
+
+            foreach (var record in wanted.Select(found.GetValueOrDefault).OfType<TRecord>())
             {
                 yield return record;
             }

@@ -31,7 +31,7 @@ public partial class MilvusCollection<TKey, TRecord>
             yield break;
         }
 
-        var vector = await EncodeQueryAsync("Search", field, searchValue, cancellationToken);
+        var vector = await EncodeQueryAsync("Search", field, searchValue, cancellationToken).ConfigureAwait(false);
         var parameters = new SearchParameters
         {
             Expression = filter.Text,
@@ -41,7 +41,7 @@ public partial class MilvusCollection<TKey, TRecord>
             ConsistencyLevel = _options.ConsistencyLevel,
         };
         var hits = await _remote.RunLoadedAsync(
-            "Search", c => field.SearchAsync(c, vector, top, parameters, cancellationToken), cancellationToken);
+            "Search", c => field.SearchAsync(c, vector, top, parameters, cancellationToken), cancellationToken).ConfigureAwait(false);
         foreach (var (record, score) in _mapper.Read<TRecord>(hits.FieldsData, options.IncludeVectors).Zip(hits.Scores))
         {
             if (field.Distance.Passes(field.Distance.Score(score), options.ScoreThreshold))
@@ -80,7 +80,8 @@ public partial class MilvusCollection<TKey, TRecord>
         var candidates = Math.Max(options.Skip + top, HybridCandidatesMin);
         AnnSearchRequest[] searches =
         [
-            field.SearchRequest(await EncodeQueryAsync("HybridSearch", field, searchValue, cancellationToken), candidates),
+            field.SearchRequest(await EncodeQueryAsync("HybridSearch", field, searchValue, cancellationToken)
+                .ConfigureAwait(false), candidates),
             new TextAnnSearchRequest(text.Bm25Name, [string.Join(' ', keywords)], candidates),
         ];
         foreach (var search in searches)
@@ -93,7 +94,8 @@ public partial class MilvusCollection<TKey, TRecord>
         }
 
         var hits = await _remote.RunLoadedAsync(
-            "HybridSearch", c => c.HybridSearchAsync(searches, new RrfReranker(), top, parameters, cancellationToken), cancellationToken);
+            "HybridSearch", c => c.HybridSearchAsync(searches, new RrfReranker(), top, parameters, cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
         foreach (var (record, score) in _mapper.Read<TRecord>(hits.FieldsData, options.IncludeVectors).Zip(hits.Scores))
         {
             if (options.ScoreThreshold is null || score >= options.ScoreThreshold)
@@ -105,13 +107,15 @@ public partial class MilvusCollection<TKey, TRecord>
 
     private async Task<ReadOnlyMemory<float>> EncodeQueryAsync(string operation, VectorField field, object value, CancellationToken ct)
     {
-        var vector = await field.EmbedQueryAsync(value, ct);
+        var vector = await field.EmbedQueryAsync(value, ct).ConfigureAwait(false);
         var (encoded, model) = (field.Encode(vector), VectorField.ModelIdOf(vector));
         if (vector != value || model is not null) // The origin of a plain vector is unknown.
         {
-            var probe = vector != value && _options.ProbeEmbeddingModel ? await EmbeddingProbe.OfAsync(field, ct) : null;
+            var probe = vector != value && _options.ProbeEmbeddingModel
+                ? await EmbeddingProbe.OfAsync(field, ct).ConfigureAwait(false) : null;
             await _remote.RunAsync(
-                operation, _ => _models.CheckSearchAsync(operation, new(field, model, probe), _options.ConsistencyLevel, ct), ct);
+                operation, _ => _models.CheckSearchAsync(operation, new(field, model, probe), _options.ConsistencyLevel, ct), ct)
+                    .ConfigureAwait(false);
         }
 
         return encoded;

@@ -6,6 +6,8 @@ namespace MiniMilvus.VectorData;
 /// <content>Upserts and deletes.</content>
 public partial class MilvusCollection<TKey, TRecord>
 {
+    private bool _hasWarnedOfUnsetKeys;
+
     /// <inheritdoc />
     public override Task UpsertAsync(TRecord record, CancellationToken cancellationToken = default)
     {
@@ -26,21 +28,29 @@ public partial class MilvusCollection<TKey, TRecord>
             return;
         }
 
+        if (batch.RepeatsUnsetKey && !Interlocked.Exchange(ref _hasWarnedOfUnsetKeys, true))
+        {
+            _client.Warn($"Collection '{Name}': several records of one upsert have the key 0, so only the last is stored. "
+                + "Integer keys are not generated; set them, or use Guid keys.");
+        }
+
         // Before the embeddings are generated, which may cost money.
-        await _remote.RunAsync("Upsert", _ => _setup.CheckSchemaOnceAsync(cancellationToken), cancellationToken);
-        await batch.GenerateEmbeddingsAsync(cancellationToken);
+        await _remote.RunAsync("Upsert", _ => _setup.CheckSchemaOnceAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
+        await batch.GenerateEmbeddingsAsync(cancellationToken).ConfigureAwait(false);
         foreach (var field in _mapper.Vectors.Where(_ => _options.ProbeEmbeddingModel))
         {
-            if (await EmbeddingProbe.OfAsync(field, cancellationToken) is { } probe)
+            if (await EmbeddingProbe.OfAsync(field, cancellationToken).ConfigureAwait(false) is { } probe)
             {
                 batch.Models.Add(new(field, Probe: probe));
             }
         }
 
-        await _remote.RunAsync("Upsert", _ => _models.CheckWriteAsync("Upsert", batch.Models, cancellationToken), cancellationToken);
+        await _remote.RunAsync("Upsert", _ => _models.CheckWriteAsync("Upsert", batch.Models, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
         foreach (var columns in batch.Requests())
         {
-            await _remote.RunAsync("Upsert", c => c.UpsertAsync(columns, cancellationToken: cancellationToken), cancellationToken);
+            await _remote.RunAsync("Upsert", c => c.UpsertAsync(columns, cancellationToken: cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
         }
     }
 
@@ -56,7 +66,7 @@ public partial class MilvusCollection<TKey, TRecord>
     {
         foreach (var page in EncodeKeys(keys).Chunk(RemoteCollection.PageRows))
         {
-            await _remote.DeleteAsync(FilterTemplate.All.WithKeys(_mapper.Key, page), cancellationToken);
+            await _remote.DeleteAsync(FilterTemplate.All.WithKeys(_mapper.Key, page), cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -33,7 +33,8 @@ public sealed class MilvusVectorStore(MilvusClient client, MilvusVectorStoreOpti
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var collections = await StoreErrors.WrapAsync(
-            "ListCollections", collection: null, () => _client.ListCollectionsAsync(cancellationToken), cancellationToken);
+            "ListCollections", collection: null, () => _client.ListCollectionsAsync(cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
         foreach (var collection in collections)
         {
             yield return StoredNames.DecodeCollection(collection.Name);

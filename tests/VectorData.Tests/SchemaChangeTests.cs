@@ -15,6 +15,23 @@ public sealed class SchemaChangeTests(Database db)
     private static VectorStoreDataProperty Year => new("year", typeof(int?)) { IsIndexed = true };
 
     [Fact]
+    public async Task Changed_distance_function_is_explained_and_its_remedy_works()
+    {
+        var old = await db.CreateDynamicAsync(Key, Vector);
+        await old.UpsertAsync(new Row { ["id"] = 1, ["v"] = s_vector });
+        var euclidean = new VectorStoreVectorProperty("v", typeof(float[]), 2) { DistanceFunction = DistanceFunction.EuclideanDistance };
+        var (rows, raw) = (Open(old.Name, euclidean), db.Client.GetCollection(old.Name));
+
+        var error = await rows.SearchAsync(s_vector, 1).ThrowsAsync<VectorStoreException>();
+
+        Assert.Contains("release the collection, drop the field's index and call EnsureCollectionExistsAsync", error.Message);
+        await raw.ReleaseAsync();
+        await raw.DropIndexAsync("v", "v");
+        await rows.EnsureCollectionExistsAsync();
+        Assert.Equal(0, (await rows.SearchAsync(s_vector, 1).SingleAsync()).Score);
+    }
+
+    [Fact]
     public async Task New_nullable_properties_are_added_and_are_null_in_old_records()
     {
         var old = await db.CreateDynamicAsync(Key);

@@ -60,7 +60,7 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
         using var span = _tracing.Start(operation, request);
         try
         {
-            var response = await RetryAsync(operation, start, CallTracing.Propagate(span, options), send);
+            var response = await RetryAsync(operation, start, CallTracing.Propagate(span, options), send).ConfigureAwait(false);
             var elapsed = _time.GetElapsedTime(start);
             Log.Succeeded(_logger, operation, elapsed.TotalMilliseconds);
             return response;
@@ -89,10 +89,10 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
             {
                 if (needsKey)
                 {
-                    (key, needsKey) = (await _keys.NewAsync(bounded), false);
+                    (key, needsKey) = (await _keys.NewAsync(bounded).ConfigureAwait(false), false);
                 }
                 using var call = send(key?.AddTo(bounded, doubt is not null) ?? bounded);
-                var response = await call.ResponseAsync;
+                var response = await call.ResponseAsync.ConfigureAwait(false);
                 MilvusException.ThrowIfFailed(response as MilvusStatus ?? StatusOf<T>.Read?.Invoke(response));
                 if (response is WireMutationResult written)
                 {
@@ -111,7 +111,7 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
                 doubt ??= key is not null && IsOutcomeUnknown(e) ? e : null;
                 var (_, reason) = Describe(e);
                 Log.Retrying(_logger, operation, attempt, delay.TotalMilliseconds, reason);
-                await PauseAsync(delay, options.CancellationToken);
+                await PauseAsync(delay, options.CancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (doubt is not null && !options.CancellationToken.IsCancellationRequested && !IsOutcomeUnknown(e))
             {
@@ -138,7 +138,7 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
     {
         try
         {
-            await Task.Delay(delay, _time, ct);
+            await Task.Delay(delay, _time, ct).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {

@@ -38,7 +38,7 @@ internal sealed class WriteKeys(CallInvoker invoker, TimeProvider time)
     {
         if (_answer is not { } answer || time.GetElapsedTime(answer.At) > s_answerLifetime)
         {
-            _answer = answer = new Answer(await AskAsync(options), time.GetTimestamp());
+            _answer = answer = new Answer(await AskAsync(options).ConfigureAwait(false), time.GetTimestamp());
         }
 
         return answer.Deduplicates ? new WriteKey(RandomNumberGenerator.GetHexString(32), Volatile.Read(ref _timestamp)) : null;
@@ -51,7 +51,7 @@ internal sealed class WriteKeys(CallInvoker invoker, TimeProvider time)
     {
         try
         {
-            var response = await _service.AllocTimestampAsync(new AllocTimestampRequest(), options);
+            var response = await _service.AllocTimestampAsync(new AllocTimestampRequest(), options).ConfigureAwait(false);
             MilvusException.ThrowIfFailed(response.Status);
             Observe(response.Timestamp);
             return response.Status?.ExtraInfo.ContainsKey(IdempotencyHeaders.Supported) == true;

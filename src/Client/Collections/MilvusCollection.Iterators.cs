@@ -21,7 +21,7 @@ public sealed partial class MilvusCollection
     {
         parameters ??= new QueryParameters();
         var remaining = RowsToRead(parameters.Limit, batchSize, parameters.Offset);
-        var collection = await DescribeAsync(cancellationToken);
+        var collection = await DescribeAsync(cancellationToken).ConfigureAwait(false);
         var guarantee = ReadGuarantee.OfFirstPage(parameters.ConsistencyLevel, parameters.GuaranteeTimestamp, collection);
         var key = collection.Schema.Fields.First(f => f.IsPrimaryKey).Name;
         var (filter, position) = (expression ?? "", new Dictionary<string, object>());
@@ -32,7 +32,7 @@ public sealed partial class MilvusCollection
             Add(request.QueryParams, "iterator", "true");
             Add(request.QueryParams, "collection_id", Text(collection.CollectionId));
             Add(request.QueryParams, "limit", Text(Math.Min(batchSize, remaining)));
-            var response = await _client.Service.QueryAsync(request, _client.Options(cancellationToken));
+            var response = await _client.Service.QueryAsync(request, _client.Options(cancellationToken)).ConfigureAwait(false);
             FieldData[] page = [.. response.FieldsData.Select(ScalarColumns.FromWire)];
             if (page is [] or [{ RowCount: 0 }, ..])
             {
@@ -94,7 +94,7 @@ public sealed partial class MilvusCollection
     {
         parameters ??= new SearchParameters();
         var remaining = RowsToRead(limit, batchSize, parameters.Offset);
-        var collection = await DescribeAsync(ct);
+        var collection = await DescribeAsync(ct).ConfigureAwait(false);
         var guarantee = ReadGuarantee.OfFirstPage(parameters.ConsistencyLevel, parameters.GuaranteeTimestamp, collection);
         Contracts.Wire.Schema.SearchIteratorV2Results? position = null;
         while (remaining > 0)
@@ -108,7 +108,7 @@ public sealed partial class MilvusCollection
             Add(request.SearchParams, "search_iter_batch_size", Text(hits));
             Add(request.SearchParams, "search_iter_id", position?.Token);
             Add(request.SearchParams, "search_iter_last_bound", Text(position?.LastBound));
-            var response = await _client.Service.SearchAsync(request, _client.Options(ct));
+            var response = await _client.Service.SearchAsync(request, _client.Options(ct)).ConfigureAwait(false);
             var page = new SearchResults(response);
             if (page.Scores.Count == 0)
             {

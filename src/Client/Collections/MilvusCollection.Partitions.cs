@@ -21,7 +21,8 @@ public sealed partial class MilvusCollection
     public async Task<bool> HasPartitionAsync(string partitionName, CancellationToken cancellationToken = default)
     {
         var response = await _client.Service.HasPartitionAsync(
-            new HasPartitionRequest { CollectionName = Name, PartitionName = partitionName }, _client.Options(cancellationToken));
+            new HasPartitionRequest { CollectionName = Name, PartitionName = partitionName }, _client.Options(cancellationToken))
+                .ConfigureAwait(false);
         return response.Value;
     }
 
@@ -29,7 +30,7 @@ public sealed partial class MilvusCollection
     public async Task<IReadOnlyList<string>> ShowPartitionsAsync(CancellationToken cancellationToken = default)
     {
         var response = await _client.Service.ShowPartitionsAsync(
-            new ShowPartitionsRequest { CollectionName = Name }, _client.Options(cancellationToken));
+            new ShowPartitionsRequest { CollectionName = Name }, _client.Options(cancellationToken)).ConfigureAwait(false);
         return response.PartitionNames;
     }
 }

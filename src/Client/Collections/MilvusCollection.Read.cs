@@ -15,7 +15,7 @@ public sealed partial class MilvusCollection
         var request = NewQuery(expression, parameters, guarantee);
         Add(request.QueryParams, "limit", Text(parameters.Limit));
         Add(request.QueryParams, "offset", Text(parameters.Offset));
-        var response = await _client.Service.QueryAsync(request, _client.Options(cancellationToken));
+        var response = await _client.Service.QueryAsync(request, _client.Options(cancellationToken)).ConfigureAwait(false);
         return [.. response.FieldsData.Select(ScalarColumns.FromWire)];
     }
 
@@ -24,7 +24,7 @@ public sealed partial class MilvusCollection
         string expression = "", ConsistencyLevel? consistencyLevel = null, CancellationToken cancellationToken = default)
     {
         var parameters = new QueryParameters { OutputFields = { "count(*)" }, ConsistencyLevel = consistencyLevel };
-        return (await QueryAsync(expression, parameters, cancellationToken)).Column<long>("count(*)").Data[0];
+        return (await QueryAsync(expression, parameters, cancellationToken).ConfigureAwait(false)).Column<long>("count(*)").Data[0];
     }
 
     /// <summary>The rows with these primary keys, as columns.</summary>

@@ -75,7 +75,7 @@ public sealed partial class MilvusCollection
         Add(request.RankParams, "group_by_field", parameters.GroupByField);
         Add(request.RankParams, "group_size", Text(parameters.GroupSize));
         Add(request.RankParams, "strict_group_size", Text(parameters.StrictGroupSize));
-        var response = await _client.Service.HybridSearchAsync(request, _client.Options(cancellationToken));
+        var response = await _client.Service.HybridSearchAsync(request, _client.Options(cancellationToken)).ConfigureAwait(false);
         return new SearchResults(response);
     }
 
@@ -83,7 +83,8 @@ public sealed partial class MilvusCollection
     {
         parameters ??= new SearchParameters();
         var guarantee = ReadGuarantee.Of(parameters.ConsistencyLevel, parameters.GuaranteeTimestamp, _client.LastWrite);
-        return new SearchResults(await _client.Service.SearchAsync(NewSearch(search, parameters, guarantee), _client.Options(ct)));
+        return new SearchResults(await _client.Service.SearchAsync(NewSearch(search, parameters, guarantee), _client.Options(ct))
+            .ConfigureAwait(false));
     }
 
     private SearchRequest NewSearch(AnnSearchRequest search, SearchParameters parameters, ReadGuarantee guarantee)

@@ -15,7 +15,7 @@ public sealed partial class MilvusCollection
     public async Task<IReadOnlyList<string>> ListSnapshotsAsync(CancellationToken cancellationToken = default)
     {
         var response = await _client.Service.ListSnapshotsAsync(
-            new ListSnapshotsRequest { CollectionName = Name }, _client.Options(cancellationToken));
+            new ListSnapshotsRequest { CollectionName = Name }, _client.Options(cancellationToken)).ConfigureAwait(false);
         return response.Snapshots;
     }
 
@@ -23,7 +23,8 @@ public sealed partial class MilvusCollection
     public async Task<MilvusSnapshotInfo> DescribeSnapshotAsync(string snapshotName, CancellationToken cancellationToken = default)
     {
         var response = await _client.Service.DescribeSnapshotAsync(
-            new DescribeSnapshotRequest { CollectionName = Name, Name = snapshotName }, _client.Options(cancellationToken));
+            new DescribeSnapshotRequest { CollectionName = Name, Name = snapshotName }, _client.Options(cancellationToken))
+                .ConfigureAwait(false);
         return new(response.Name, response.Description, response.CollectionName, response.PartitionNames, (ulong)response.CreateTs);
     }
 
@@ -42,7 +43,7 @@ public sealed partial class MilvusCollection
             CollectionName = Name, Name = snapshotName, TargetCollectionName = targetCollectionName,
             TargetDbName = targetDatabaseName ?? "",
         };
-        return (await _client.Service.RestoreSnapshotAsync(request, _client.Options(cancellationToken))).JobId;
+        return (await _client.Service.RestoreSnapshotAsync(request, _client.Options(cancellationToken)).ConfigureAwait(false)).JobId;
     }
 
     /// <summary>Prevents dropping a snapshot until it is unpinned or the time to live, rounded up to seconds, has passed.</summary>
@@ -56,6 +57,6 @@ public sealed partial class MilvusCollection
             ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero, nameof(timeToLive)); // The server reads 0 as no limit.
             request.TtlSeconds = (long)Math.Ceiling(time.TotalSeconds);
         }
-        return (await _client.Service.PinSnapshotDataAsync(request, _client.Options(cancellationToken))).PinId;
+        return (await _client.Service.PinSnapshotDataAsync(request, _client.Options(cancellationToken)).ConfigureAwait(false)).PinId;
     }
 }

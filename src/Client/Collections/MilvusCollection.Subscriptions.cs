@@ -34,7 +34,7 @@ public sealed partial class MilvusCollection
     public async Task<IReadOnlyList<MilvusSubscriptionInfo>> ListSubscriptionsAsync(CancellationToken cancellationToken = default)
     {
         var response = await _client.Subscriptions.ListSubscriptionsAsync(
-            new ListSubscriptionsRequest { CollectionName = Name }, _client.Options(cancellationToken));
+            new ListSubscriptionsRequest { CollectionName = Name }, _client.Options(cancellationToken)).ConfigureAwait(false);
         return [.. response.Subscriptions.Select(
             s => new MilvusSubscriptionInfo(s.Name, s.Owner, s.Token, s.Timestamp, TimeSpan.FromMilliseconds(s.LagMs)))];
     }

@@ -14,7 +14,7 @@ public sealed partial class MilvusCollection
     {
         var request = new InsertRequest { CollectionName = Name, PartitionName = partitionName ?? "", NumRows = RowCount(data) };
         request.FieldsData.AddRange(DynamicColumns.ToWire(data));
-        return await WriteAsync(_client.Service.InsertAsync(request, _client.Options(cancellationToken)));
+        return await WriteAsync(_client.Service.InsertAsync(request, _client.Options(cancellationToken))).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -26,7 +26,7 @@ public sealed partial class MilvusCollection
     {
         var request = new UpsertRequest { CollectionName = Name, PartitionName = partitionName ?? "", NumRows = RowCount(data) };
         request.FieldsData.AddRange(DynamicColumns.ToWire(data));
-        return await WriteAsync(_client.Service.UpsertAsync(request, _client.Options(cancellationToken)));
+        return await WriteAsync(_client.Service.UpsertAsync(request, _client.Options(cancellationToken))).ConfigureAwait(false);
     }
 
     /// <summary>Deletes the rows that match a filter, for example <c>id in [1, 2]</c>.</summary>
@@ -54,13 +54,13 @@ public sealed partial class MilvusCollection
         await _client.PollAsync(
             async ct =>
             {
-                begun ??= await BeginFlushAsync(ct);
+                begun ??= await BeginFlushAsync(ct).ConfigureAwait(false);
                 var ask = new GetFlushStateRequest { CollectionName = Name, FlushTs = begun.FlushTimestamp };
                 ask.SegmentIDs.AddRange(begun.SegmentIds);
-                var state = await _client.Service.GetFlushStateAsync(ask, _client.Options(ct));
+                var state = await _client.Service.GetFlushStateAsync(ask, _client.Options(ct)).ConfigureAwait(false);
                 return state.Flushed;
             },
-            waitingInterval, timeout, $"The flush of {Name}", cancellationToken);
+            waitingInterval, timeout, $"The flush of {Name}", cancellationToken).ConfigureAwait(false);
         return begun!;
     }
 
@@ -68,14 +68,14 @@ public sealed partial class MilvusCollection
     {
         var request = new FlushRequest();
         request.CollectionNames.Add(Name);
-        var response = await _client.Service.FlushAsync(request, _client.Options(ct));
+        var response = await _client.Service.FlushAsync(request, _client.Options(ct)).ConfigureAwait(false);
         var segments = response.CollSegIDs.TryGetValue(Name, out var ids) ? ids.Data.ToArray() : [];
         return new FlushResult(segments, response.CollFlushTs.TryGetValue(Name, out var timestamp) ? timestamp : 0);
     }
 
     private async Task<MutationResult> WriteAsync(AsyncUnaryCall<Contracts.Wire.Milvus.MutationResult> call)
     {
-        var response = await call;
+        var response = await call.ConfigureAwait(false);
         _client.WroteAt(response.Timestamp);
         return new MutationResult(response);
     }

@@ -20,7 +20,7 @@ public sealed partial class MilvusCollection
     public async Task<MilvusCollectionDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
         var response = await _client.Service.DescribeCollectionAsync(
-            new DescribeCollectionRequest { CollectionName = Name }, _client.Options(cancellationToken));
+            new DescribeCollectionRequest { CollectionName = Name }, _client.Options(cancellationToken)).ConfigureAwait(false);
         return new MilvusCollectionDescription(response);
     }
 
@@ -33,7 +33,7 @@ public sealed partial class MilvusCollection
     public async Task<long> GetEntityCountAsync(CancellationToken cancellationToken = default)
     {
         var response = await _client.Service.GetCollectionStatisticsAsync(
-            new GetCollectionStatisticsRequest { CollectionName = Name }, _client.Options(cancellationToken));
+            new GetCollectionStatisticsRequest { CollectionName = Name }, _client.Options(cancellationToken)).ConfigureAwait(false);
         return response.Stats.FirstOrDefault(s => s.Key == "row_count") is { } count
             ? long.Parse(count.Value, CultureInfo.InvariantCulture)
             : 0;
@@ -84,7 +84,7 @@ public sealed partial class MilvusCollection
         ArgumentOutOfRangeException.ThrowIfLessThan(timeToLive, TimeSpan.Zero);
         var request = new PrewarmRequest { CollectionName = Name, TtlSeconds = (long)Math.Ceiling(timeToLive.TotalSeconds) };
         request.LoadFields.AddRange(loadFields ?? []);
-        return (await _client.Service.PrewarmAsync(request, _client.Options(cancellationToken))).TaskID;
+        return (await _client.Service.PrewarmAsync(request, _client.Options(cancellationToken)).ConfigureAwait(false)).TaskID;
     }
 
     /// <summary>Unloads the collection from the query nodes.</summary>
@@ -96,7 +96,7 @@ public sealed partial class MilvusCollection
     public async Task<long> GetLoadingProgressAsync(CancellationToken cancellationToken = default)
     {
         var response = await _client.Service.GetLoadingProgressAsync(
-            new GetLoadingProgressRequest { CollectionName = Name }, _client.Options(cancellationToken));
+            new GetLoadingProgressRequest { CollectionName = Name }, _client.Options(cancellationToken)).ConfigureAwait(false);
         return response.Progress;
     }
 
@@ -107,7 +107,7 @@ public sealed partial class MilvusCollection
         _client.PollAsync(
             async ct =>
             {
-                var percent = await GetLoadingProgressAsync(ct);
+                var percent = await GetLoadingProgressAsync(ct).ConfigureAwait(false);
                 progress?.Report(percent);
                 return percent >= 100;
             },
@@ -146,7 +146,7 @@ public sealed partial class MilvusCollection
     {
         var response = await _client.Service.DescribeIndexAsync(
             new DescribeIndexRequest { CollectionName = Name, FieldName = fieldName, IndexName = indexName ?? "" },
-            _client.Options(cancellationToken));
+            _client.Options(cancellationToken)).ConfigureAwait(false);
         return [.. response.IndexDescriptions.Select(d => new MilvusIndexInfo(d))];
     }
 
@@ -157,7 +157,7 @@ public sealed partial class MilvusCollection
         _client.PollAsync(
             async ct =>
             {
-                var states = await DescribeIndexAsync(fieldName, indexName, ct);
+                var states = await DescribeIndexAsync(fieldName, indexName, ct).ConfigureAwait(false);
                 var failed = states.FirstOrDefault(s => s.State == IndexState.Failed);
                 return failed is not null
                     ? throw new InvalidOperationException($"Index {failed.IndexName} of {Name}.{fieldName} failed: {failed.FailReason}")

@@ -18,10 +18,10 @@ internal sealed class SubscriptionReader(SubscriptionService.SubscriptionService
     {
         var backoff = new Backoff(_time, settings.Retry.InitialBackoff, settings.Retry.MaxBackoff);
         var (failures, failingSince) = (0, 0L);
-        for (string? token = null; ; await backoff.WaitAsync(ct))
+        for (string? token = null; ; await backoff.WaitAsync(ct).ConfigureAwait(false))
         {
             using var call = service.Subscribe(token is null ? start : new(start) { Token = token }, headers, cancellationToken: ct);
-            while (await NextAsync(call.ResponseStream, hasStarted: token is not null) is { } response)
+            while (await NextAsync(call.ResponseStream, hasStarted: token is not null).ConfigureAwait(false) is { } response)
             {
                 foreach (var wire in response.Events)
                 {
@@ -42,7 +42,7 @@ internal sealed class SubscriptionReader(SubscriptionService.SubscriptionService
         {
             try
             {
-                return await stream.MoveNext(ct)
+                return await stream.MoveNext(ct).ConfigureAwait(false)
                     ? Checked(stream.Current)
                     : throw new RpcException(new Status(StatusCode.Unavailable, "The server ended the subscription."));
             }

@@ -63,7 +63,7 @@ internal sealed class VectorField(VectorPropertyModel property)
     /// <summary>Returns the search value if it is a vector, and otherwise generates its embedding.</summary>
     public async Task<object> EmbedQueryAsync(object value, CancellationToken ct) =>
         AsFloats(value) is not null ? value
-        : property.EmbeddingGenerator is not null ? await property.GenerateEmbeddingAsync(value, ct)
+        : property.EmbeddingGenerator is not null ? await property.GenerateEmbeddingAsync(value, ct).ConfigureAwait(false)
         : throw new NotSupportedException(
             VectorDataStrings.InvalidSearchInputAndNoEmbeddingGeneratorWasConfigured(value.GetType(), TypeNames));
 

@@ -26,27 +26,27 @@ internal sealed class CollectionSetup(
 
     public async Task EnsureExistsAsync(CancellationToken ct)
     {
-        if (!await client.HasCollectionAsync(_collection.Name, ct))
+        if (!await client.HasCollectionAsync(_collection.Name, ct).ConfigureAwait(false))
         {
-            await CreateAsync(ct);
+            await CreateAsync(ct).ConfigureAwait(false);
         }
 
-        var actual = await StoredSchemaAsync(ct);
+        var actual = await StoredSchemaAsync(ct).ConfigureAwait(false);
         var missing = FieldsToAdd("CreateCollection", actual);
-        await models.CheckWriteAsync("CreateCollection", [], ct);
+        await models.CheckWriteAsync("CreateCollection", [], ct).ConfigureAwait(false);
         foreach (var field in missing)
         {
-            await AddAsync(field, ct);
+            await AddAsync(field, ct).ConfigureAwait(false);
         }
 
         _isChecked = true;
-        var indexed = await IndexedFieldsAsync(ct);
+        var indexed = await IndexedFieldsAsync(ct).ConfigureAwait(false);
         foreach (var (field, type, metric) in Indexes(actual).Where(index => !indexed.Contains(index.Field)))
         {
-            await _collection.CreateIndexAsync(field, type, metric, cancellationToken: ct);
+            await _collection.CreateIndexAsync(field, type, metric, cancellationToken: ct).ConfigureAwait(false);
         }
 
-        await RemoteCollection.LoadAsync(_collection, ct);
+        await RemoteCollection.LoadAsync(_collection, ct).ConfigureAwait(false);
     }
 
     /// <summary>Precedes a write, because the server would silently replace the keys of a collection with auto id.</summary>
@@ -57,7 +57,7 @@ internal sealed class CollectionSetup(
             return;
         }
 
-        var stored = await _collection.DescribeAsync(ct);
+        var stored = await _collection.DescribeAsync(ct).ConfigureAwait(false);
         if (FieldsToAdd("Upsert", stored.Schema) is [var missing, ..])
         {
             throw Mismatch("Upsert", missing, found: null, "Call EnsureCollectionExistsAsync to add it.");
@@ -85,12 +85,14 @@ internal sealed class CollectionSetup(
 
         try
         {
-            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, options.Shards, ct);
+            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, options.Shards, ct)
+                .ConfigureAwait(false);
         }
         catch (MilvusException e) when (mapper.Vectors.Count > 0 && e.Message.Contains(NoNullVectorsError, StringComparison.Ordinal))
         {
             schema = Schema(allowNullVectors: false);
-            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, options.Shards, ct);
+            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, options.Shards, ct)
+                .ConfigureAwait(false);
         }
     }
 
@@ -98,12 +100,13 @@ internal sealed class CollectionSetup(
     {
         try
         {
-            await _collection.AddFieldAsync(field, ct);
+            await _collection.AddFieldAsync(field, ct).ConfigureAwait(false);
         }
         catch (MilvusException)
         {
             // A concurrent call may have added it. A duplicate field has no error code of its own.
-            if (FieldsToAdd("CreateCollection", await StoredSchemaAsync(ct)).Exists(missing => missing.Name == field.Name))
+            if (FieldsToAdd("CreateCollection", await StoredSchemaAsync(ct).ConfigureAwait(false))
+                .Exists(missing => missing.Name == field.Name))
             {
                 throw;
             }
@@ -134,7 +137,8 @@ internal sealed class CollectionSetup(
     private VectorStoreException Mismatch(string operation, FieldSchema expected, FieldSchema? found, string advice) =>
         StoreErrors.Create(operation, name, $"field '{expected.Name}': expected {Describe(expected)}, found {Describe(found)}. {advice}");
 
-    private async Task<CollectionSchema> StoredSchemaAsync(CancellationToken ct) => (await _collection.DescribeAsync(ct)).Schema;
+    private async Task<CollectionSchema> StoredSchemaAsync(CancellationToken ct) =>
+        (await _collection.DescribeAsync(ct).ConfigureAwait(false)).Schema;
 
     private CollectionSchema Schema(bool allowNullVectors = true) => new()
     {
@@ -160,7 +164,8 @@ internal sealed class CollectionSetup(
     {
         try
         {
-            return [.. (await _collection.DescribeIndexAsync(cancellationToken: ct)).Select(index => index.FieldName)];
+            return [.. (await _collection.DescribeIndexAsync(cancellationToken: ct).ConfigureAwait(false))
+                .Select(index => index.FieldName)];
         }
         catch (MilvusException e) when (e.ErrorCode == RemoteCollection.IndexNotFoundCode)
         {

@@ -93,15 +93,17 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
     public async Task CheckWriteAsync(string operation, IEnumerable<ModelUse> reported, CancellationToken ct)
     {
         List<ModelUse> uses = [.. Configured, .. reported];
-        if (uses.Count == 0 || Check(operation, uses, await ReadAsync(ct)) is not { Count: > 0 } missing || _isAlterDenied)
+        if (uses.Count == 0
+            || Check(operation, uses, await ReadAsync(ct).ConfigureAwait(false)) is not { Count: > 0 } missing || _isAlterDenied)
         {
             return;
         }
 
         try
         {
-            await collection.AlterAsync(missing, ct);
-            Check(operation, uses, await ReadAsync(ct)); // Milvus has no compare-and-set, so a concurrent writer may have replaced them.
+            await collection.AlterAsync(missing, ct).ConfigureAwait(false);
+            // Milvus has no compare-and-set, so a concurrent writer may have replaced them.
+            Check(operation, uses, await ReadAsync(ct).ConfigureAwait(false));
         }
         catch (Exception e) when (IsDenied(e))
         {
@@ -122,7 +124,7 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            Check(operation, [use], await ReadAsync(bounded.Token));
+            Check(operation, [use], await ReadAsync(bounded.Token).ConfigureAwait(false));
         }
         catch (Exception e) when (fallback is not null && e is MilvusException or RpcException or OperationCanceledException)
         {
@@ -143,7 +145,7 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
     {
         try
         {
-            return _lastRead = (await collection.DescribeAsync(ct)).Properties;
+            return _lastRead = (await collection.DescribeAsync(ct).ConfigureAwait(false)).Properties;
         }
         catch (Exception e) when (IsDenied(e))
         {

@@ -16,7 +16,8 @@ internal sealed class EmbeddingProbe(float[] start)
 
     /// <summary>Null unless the property holds text for a generator.</summary>
     public static async Task<EmbeddingProbe?> OfAsync(VectorField field, CancellationToken ct) =>
-        field.IsGenerated && field.Property.Type == typeof(string) && field.Encode(await field.EmbedQueryAsync(Text, ct)) is var vector
+        field.IsGenerated && field.Property.Type == typeof(string)
+            && field.Encode(await field.EmbedQueryAsync(Text, ct).ConfigureAwait(false)) is var vector
             ? new EmbeddingProbe(vector[..Math.Min(vector.Length, DimensionsMax)].ToArray())
             : null;
 

@@ -34,18 +34,18 @@ internal sealed class RemoteCollection
     {
         try
         {
-            await collection.LoadAsync(ct);
+            await collection.LoadAsync(ct).ConfigureAwait(false);
         }
         catch (MilvusException e) when (e.ErrorCode == IndexNotFoundCode)
         {
             // Another program may have added a vector field and not indexed it yet. A loaded collection stays usable.
-            if (!await IsLoadRequestedAsync(collection, ct))
+            if (!await IsLoadRequestedAsync(collection, ct).ConfigureAwait(false))
             {
                 throw;
             }
         }
 
-        await collection.WaitForCollectionLoadAsync(timeout: s_loadTimeout, cancellationToken: ct);
+        await collection.WaitForCollectionLoadAsync(timeout: s_loadTimeout, cancellationToken: ct).ConfigureAwait(false);
     }
 
     public Task<T> RunAsync<T>(string operation, Func<MilvusCollection, Task<T>> call, CancellationToken ct) =>
@@ -53,7 +53,7 @@ internal sealed class RemoteCollection
 
     public Task RunAsync(string operation, Func<MilvusCollection, Task> call, CancellationToken ct) => RunAsync(operation, async c =>
     {
-        await call(c);
+        await call(c).ConfigureAwait(false);
         return true;
     }, ct);
 
@@ -62,12 +62,12 @@ internal sealed class RemoteCollection
         {
             try
             {
-                return await call(c);
+                return await call(c).ConfigureAwait(false);
             }
             catch (MilvusException e) when (e.ErrorCode is NotLoadedCode or NotFullyLoadedCode)
             {
-                await LoadAsync(c, ct);
-                return await call(c);
+                await LoadAsync(c, ct).ConfigureAwait(false);
+                return await call(c).ConfigureAwait(false);
             }
         }, ct);
 
@@ -89,7 +89,7 @@ internal sealed class RemoteCollection
         if (limit <= PageRows)
         {
             // An iterator would take up to three round trips.
-            yield return await RunLoadedAsync("Query", c => c.QueryAsync(filter.Text, parameters, ct), ct);
+            yield return await RunLoadedAsync("Query", c => c.QueryAsync(filter.Text, parameters, ct), ct).ConfigureAwait(false);
             yield break;
         }
 
@@ -101,15 +101,18 @@ internal sealed class RemoteCollection
             {
                 pages = c.QueryWithIteratorAsync(filter.Text, PageRows, parameters, ct).GetAsyncEnumerator(ct);
                 return pages.MoveNextAsync().AsTask();
-            }, ct);
-            for (; hasPage; hasPage = await RunAsync("Query", _ => pages!.MoveNextAsync().AsTask(), ct))
+            }, ct).ConfigureAwait(false);
+            for (; hasPage; hasPage = await RunAsync("Query", _ => pages!.MoveNextAsync().AsTask(), ct).ConfigureAwait(false))
             {
                 yield return pages!.Current;
             }
         }
         finally
         {
-            await (pages?.DisposeAsync() ?? ValueTask.CompletedTask);
+            if (pages is not null)
+            {
+                await pages.DisposeAsync().ConfigureAwait(false);
+            }
         }
     }
 
@@ -117,7 +120,7 @@ internal sealed class RemoteCollection
     {
         try
         {
-            await collection.GetLoadingProgressAsync(ct);
+            await collection.GetLoadingProgressAsync(ct).ConfigureAwait(false);
             return true;
         }
         catch (MilvusException e) when (e.ErrorCode == NotLoadedCode)

@@ -14,11 +14,17 @@ internal static class StoreErrors
     {
         try
         {
-            return await call();
+            return await call().ConfigureAwait(false);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled && ct.IsCancellationRequested)
         {
             throw new OperationCanceledException($"{operation} was canceled.", e, ct);
+        }
+        catch (MilvusException e) when (e.Message.Contains("metric type not match", StringComparison.Ordinal))
+        {
+            throw Create(operation, collection, "the record's distance function differs from the one that the vector field was indexed "
+                + "with. Restore it, or release the collection, drop the field's index and call EnsureCollectionExistsAsync. "
+                + $"The server says: {e.Message}", e);
         }
         catch (Exception e) when (e is MilvusException or RpcException or TimeoutException)
         {

@@ -46,11 +46,15 @@ internal sealed class UpsertBatch
                 row.Vectors[i] = field.IsAbsent(row.VectorInputs[i]) ? default : Encode(field, row.VectorInputs[i]);
             }
 
+            RepeatsUnsetKey |= row.Scalars[0] is 0L && _rows.ContainsKey(0L);
             _rows[row.Scalars[0]!] = row;
         }
     }
 
     public bool IsEmpty => _rows.Count == 0;
+
+    /// <summary>Whether several records have the integer key 0, as they do if the program expects generated keys.</summary>
+    public bool RepeatsUnsetKey { get; }
 
     /// <summary>The models that the embeddings report.</summary>
     public HashSet<ModelUse> Models { get; } = [];
@@ -61,7 +65,8 @@ internal sealed class UpsertBatch
         {
             foreach (var rows in _rows.Values.Where(row => !field.IsAbsent(row.VectorInputs[i])).Chunk(EmbeddingInputsMax))
             {
-                var embeddings = await field.Property.GenerateEmbeddingsAsync([.. rows.Select(row => row.VectorInputs[i])], ct);
+                var embeddings = await field.Property.GenerateEmbeddingsAsync([.. rows.Select(row => row.VectorInputs[i])], ct)
+                    .ConfigureAwait(false);
                 if (embeddings.Count != rows.Length)
                 {
                     throw new InvalidOperationException(
