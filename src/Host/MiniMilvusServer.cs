@@ -72,6 +72,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
     internal static async Task<MiniMilvusServer> StartAsync(HostOptions options, ServerHooks hooks, CancellationToken ct)
     {
         using var early = new EarlyPort(options);
+        PrivateDataFolder.Create(options);
         InstructionSets.Choose(options.SimdType);
         Storage.Disk.OwnProcess.ReservePoolThreadsForDisks();
         using var spare = new ThreadComputePool("warm-up", 1);

@@ -62,6 +62,12 @@ internal static partial class Log
     [LoggerMessage(3019, LogLevel.Error, "Import {Import} ended unexpectedly: INTERNAL")]
     public static partial void ImportFailedUnexpectedly(ILogger logger, long import, Exception exception);
 
+    [LoggerMessage(3022, LogLevel.Warning, "Login failed for {User}, from {Sender}")]
+    public static partial void LoginFailed(ILogger logger, string user, string sender);
+
+    [LoggerMessage(3023, LogLevel.Warning, "{Request} was denied to user {User}")]
+    public static partial void Denied(ILogger logger, string request, string user);
+
     [LoggerMessage(3040, LogLevel.Debug, "Subscriptions: {Step} failed and is retried: {Reason}")]
     public static partial void SubscriptionStepFailed(ILogger logger, string step, string reason);
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
@@ -53,41 +54,50 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
     public async Task User_with_every_privilege_on_one_database_cannot_read_change_or_discover_another()
     {
         var hidden = await FillHiddenAsync();
-        Assert.InRange(hidden.DatabaseId, 11_000, s_absent.DatabaseId);
-        await GrantEverythingAsync();
-        var before = await DescribeHiddenAsync();
-        var endpoints = Endpoints().ToList();
-        var own = new IsolationProbe(s_absent, OwnDatabase, "", OwnCollection, "");
-        Assert.DoesNotContain("permission deny", await endpoints.Single(e => e.Name == "Query").SendAsync(own), StringComparison.Ordinal);
+        await GrantEverythingAsync(OwnDatabase, Privileges.All);
+        await ProbeAsync(hidden, s_absent, new(s_absent, OwnDatabase, "", OwnCollection, ""), All);
+    }
 
-        var leaks = new List<string>();
-        foreach (var probe in All)
+    /// <summary>A collection per tenant: the user's own collection is in the hidden database, and public has no grants.</summary>
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task User_with_every_privilege_on_one_collection_cannot_read_change_or_discover_another()
+    {
+        var hidden = await FillHiddenAsync();
+        await _server.RootAsync("collections/create", new { collectionName = OwnCollection, dimension = 2 }, Hidden);
+        await _server.RootAsync("aliases/create", new { collectionName = OwnCollection, aliasName = "own_alias" }, Hidden);
+        await _server.RootAsync("partitions/create", new { collectionName = OwnCollection, partitionName = "spare_part" }, Hidden);
+        await GrantEverythingAsync(Hidden, OwnCollection);
+        foreach (var grant in UserPermissions.PublicGrants)
         {
-            foreach (var (name, sendAsync) in endpoints)
-            {
-                var (expected, found) = (await sendAsync(probe(s_absent)), Mask(await sendAsync(probe(hidden)), hidden, s_absent));
-                if (probe != All[^1] && (expected.Contains("hidden", StringComparison.Ordinal) || Mask(expected, hidden) != expected))
-                {
-                    leaks.Add($"{name} discloses: {expected}");
-                }
-
-                expected = Mask(expected, hidden, s_absent);
-                if (found == expected)
-                {
-                    continue;
-                }
-
-                // A response may also differ because it has a timestamp, or because the first call changed the user's own database.
-                var again = Mask(await sendAsync(probe(s_absent)), hidden, s_absent);
-                if ((again == expected && name != "GetMetrics") || Number().Replace(found, "#") != Number().Replace(again, "#"))
-                {
-                    leaks.Add($"{name}, probe {All.ToList().IndexOf(probe)}: expected {again}, found {found}");
-                }
-            }
+            var revoked = new { roleName = grant.Role, grant.Privilege, objectType = grant.Object, objectName = "*", dbName = "*" };
+            await _server.RootAsync("roles/revoke_privilege", JsonSerializer.SerializeToElement(revoked, JsonSerializerOptions.Web));
         }
 
-        Assert.True(leaks.Count == 0, string.Join('\n', leaks));
-        Assert.Equal(before, await DescribeHiddenAsync());
+        var absent = s_absent with { Database = Hidden, DatabaseId = hidden.DatabaseId };
+        var own = new IsolationProbe(absent, Hidden, "", OwnCollection, "");
+        foreach (var route in "collections/describe collections/has entities/insert entities/query indexes/list aliases/list".Split(' '))
+        {
+            Assert.StartsWith("{\"code\":0", await _server.SendAsync(Login, "POST", $"{RestApi.Path}/{route}", own.Body()));
+        }
+
+        await ProbeAsync(hidden, absent, own,
+        [
+            t => new(t, Hidden, "", t.Collection, Hidden), t => new(t, Hidden, "", t.Alias, ""), t => new(t, Hidden, "", "", ""),
+            t => new(t, "", Hidden, "", Hidden), t => new(t, Hidden, "", OwnCollection, Hidden),
+        ]);
+    }
+
+    [Fact]
+    public async Task Statistics_of_a_partition_need_the_privilege_of_those_of_its_collection()
+    {
+        await _server.RootAsync("collections/create", new { collectionName = OwnCollection, dimension = 2 }, Hidden);
+        await GrantEverythingAsync(Hidden, OwnCollection);
+        foreach (var (collectionName, answer) in new[] { (OwnCollection, "rowCount"), ("hidden_rows", "GetStatistics") })
+        {
+            var body = new { collectionName, partitionName = "_default" };
+            Assert.Contains(answer, await _server.SendAsync(Login, "POST", $"{RestApi.Path}/partitions/get_stats", body, Hidden));
+        }
     }
 
     [Fact]
@@ -105,6 +115,46 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
                 : (await _server.FinishedAsync("jobs/import/describe", new { jobId = created.Tasks[0] })).GetProperty("state").GetString();
             Assert.Equal((path, own.Contains(path)), (path, state == "Completed"));
         }
+    }
+
+    private async Task ProbeAsync(
+        ProbedObjects hidden, ProbedObjects absent, IsolationProbe own, IReadOnlyList<Func<ProbedObjects, IsolationProbe>> probes)
+    {
+        Assert.InRange(hidden.DatabaseId, 11_000, s_absent.DatabaseId);
+        var before = await DescribeHiddenAsync();
+        var endpoints = Endpoints().ToList();
+        Assert.DoesNotContain("permission deny", await endpoints.Single(e => e.Name == "Query").SendAsync(own), StringComparison.Ordinal);
+        var secrets = absent.Database == Hidden ? hidden with { Database = "no_secret", DatabaseId = absent.JobId + 1 } : hidden;
+
+        var leaks = new List<string>();
+        foreach (var probe in probes)
+        {
+            foreach (var (name, sendAsync) in endpoints)
+            {
+                var (expected, found) = (await sendAsync(probe(absent)), Mask(await sendAsync(probe(hidden)), hidden, absent));
+                var discloses = expected.Contains("hidden_value", StringComparison.Ordinal) || Mask(expected, secrets) != expected;
+                if (probe != All[^1] && discloses)
+                {
+                    leaks.Add($"{name} discloses: {expected}");
+                }
+
+                expected = Mask(expected, hidden, absent);
+                if (found == expected)
+                {
+                    continue;
+                }
+
+                // A response may also differ because it has a timestamp, or because the first call changed the user's own database.
+                var again = Mask(await sendAsync(probe(absent)), hidden, absent);
+                if ((again == expected && name != "GetMetrics") || Number().Replace(found, "#") != Number().Replace(again, "#"))
+                {
+                    leaks.Add($"{name}, probe {probes.ToList().IndexOf(probe)}: expected {again}, found {found}");
+                }
+            }
+        }
+
+        Assert.True(leaks.Count == 0, string.Join('\n', leaks));
+        Assert.Equal(before, await DescribeHiddenAsync());
     }
 
     private static Metadata Headers(string login, string database = "") =>
@@ -192,7 +242,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
     }
 
     /// <summary>A restore admits grants that the grant RPCs reject, such as a group that mixes levels.</summary>
-    private async Task GrantEverythingAsync()
+    private async Task GrantEverythingAsync(string database, string name)
     {
         const string roleName = "tenant_role";
         var mixed = new PrivilegeGroupInfo { GroupName = "mixed" };
@@ -201,7 +251,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
         meta.Grants.AddRange(
             from privilege in Privileges.Levels.Keys.Concat(Privileges.V1Groups.Keys).Append(mixed.GroupName).Append(Privileges.All)
             from type in new[] { RpcNeed.Global, RpcNeed.Collection, RpcNeed.User }
-            select Contracts.Mapping.AccessMapping.ToWire(new GrantRecord(roleName, privilege, type, Privileges.All, OwnDatabase, "root")));
+            select Contracts.Mapping.AccessMapping.ToWire(new GrantRecord(roleName, privilege, type, name, database, "root")));
         Assert.Equal(0, (await Grpc.RestoreRBACAsync(new RestoreRBACMetaRequest { RBACMeta = meta }, Headers(SecuredServer.Root))).Code);
         await _server.RootAsync("users/create", new { userName = User, password = Login.Split(':')[1] });
         await _server.RootAsync("users/grant_role", new { userName = User, roleName });

@@ -10,6 +10,7 @@ public sealed class ExposureWarningTests
     [InlineData("0.0.0.0", Roles.All, false, "can read, change and delete all data")]
     [InlineData("::", Roles.Proxy, false, "can read, change and delete all data")]
     [InlineData("0.0.0.0", Roles.All, true, "with the default Milvus password")]
+    [InlineData("127.0.0.1", Roles.All, true, "with the default Milvus password")]
     [InlineData("127.0.0.1", Roles.All, false, null)]
     [InlineData("0.0.0.0", Roles.StreamingNode | Roles.QueryNode, false, null)]
     public void The_warning_names_the_address_and_what_anybody_may_do_there(string listen, Roles roles, bool asksForUsers, string? warning)

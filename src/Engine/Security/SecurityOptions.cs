@@ -18,9 +18,9 @@ public sealed record SecurityOptions
     /// <summary>Whether the ports accept only local connections from the account that runs the server (on Linux, also root).</summary>
     public bool OwnerOnly { get; init; }
 
-    /// <summary>The password of the user root, until users or roles are changed for the first time.</summary>
+    /// <summary>The password of root, until users or roles are first changed. It also replaces a stored <c>Milvus</c>.</summary>
     public string DefaultRootPassword { get; init; } = KnownRootPassword;
 
     /// <summary>Milvus's default, which everybody knows.</summary>
-    internal const string KnownRootPassword = "Milvus";
+    internal const string KnownRootPassword = Proxy.Access.RootPassword.Public;
 }

@@ -81,6 +81,8 @@ internal sealed class RoleHost(
 
     public MilvusGrpcService Service => Started(Proxy).Role.Service;
 
+    public void ReportDenial(string user, string request) => Access.Failures?.Denied(user, request);
+
     public void AddServices(IServiceCollection services)
     {
         services.AddSingleton(_ => new AccessInterceptor(Access));
@@ -129,7 +131,12 @@ internal sealed class RoleHost(
         _ = ForwardFailureAsync(process.Runner);
         _connections.Cluster = options.Has(Roles.Coordinator) ? null : await ClusterJoin.RunAsync(process.ToCoordinator, process.Time, ct);
         var stores = _stores = await Stores.OpenAsync(process, ct);
-        _access = new AccessControl(stores.Catalog, options.Security.DefaultRootPassword, process.Time);
+        _access = new AccessControl(stores.Catalog, options.Security.DefaultRootPassword, process.Time)
+        {
+            Failures = options.Security.AuthorizationEnabled && options.Has(Roles.Proxy)
+                ? new AccessFailures(process.Owned.Add(new Meter("MiniMilvus.Access")), process.Logger, process.Time)
+                : null,
+        };
         process.Owned.Add(new Meter("MiniMilvus.Memory")).CreateObservableGauge(
             "minimilvus_memory_reserved_bytes", () => memory.ReservedBytes, "bytes", "Memory reserved for data, indexes, buffers and jobs");
         if (options.Has(Roles.Coordinator) && stores.Data is { } data)

@@ -1,4 +1,5 @@
 using MiniMilvus.Engine.Commands;
+using MiniMilvus.Host.Security;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Maintenance.Doctor;
 
@@ -18,6 +19,7 @@ internal static class DoctorVerb
             CheckCache = new CacheCheck(options, connections.Peers).RunAsync,
             AskForFaults = new FaultCheck(options, connections.Peers).RunAsync,
             CheckLinks = new LinkCheck(options, connections.Peers, time).RunAsync,
+            CheckLogin = access => LoginFindings.Of(options, access),
             CheckRecall = new RecallCheck(options, connections.Peers).RunAsync,
         };
         HealthFinding[] findings =

@@ -37,12 +37,7 @@ internal sealed class ClusterFolder(string dataFolder)
     /// <summary>Locks out a second supervisor, and closes the directory to other users. Errors: Conflict if the folder is in use.</summary>
     public FolderLock Acquire()
     {
-        DurableFolders.CreateRoot(Root);
-        if (!OperatingSystem.IsWindows())
-        {
-            File.SetUnixFileMode(Root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        }
-
+        DurableFolders.CreatePrivate(Root);
         FolderLock held;
         try
         {

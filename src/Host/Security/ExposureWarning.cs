@@ -3,14 +3,14 @@ using MiniMilvus.Engine;
 
 namespace MiniMilvus.Host.Security;
 
-/// <summary>What is said at the start of a server whose API other machines reach, and may use as they like.</summary>
+/// <summary>Warns of an API that other machines reach without a login, and of a login that the public password opens.</summary>
 internal static class ExposureWarning
 {
     /// <param name="address">Of the API.</param>
     /// <param name="isRootPassword">Only asked where users log in, and so are known.</param>
     public static void Tell(HostOptions options, string address, Func<string, bool> isRootPassword, ILogger logger)
     {
-        if (!options.Has(Roles.Proxy) || IPAddress.IsLoopback(IPAddress.Parse(options.Listen)))
+        if (!options.Has(Roles.Proxy) || (!options.Security.AuthorizationEnabled && IPAddress.IsLoopback(IPAddress.Parse(options.Listen))))
         {
             return;
         }

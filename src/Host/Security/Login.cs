@@ -31,7 +31,7 @@ internal sealed class Login(RoleHost roles)
         try
         {
             var credentials = context.Request.Headers.Authorization.ToString();
-            var login = credentials.Length == 0
+            var login = credentials.Length == 0 && isPage // A browser asks once without credentials.
                 ? null
                 : await roles.Access.LogInAsync(
                     credentials, context.Connection.RemoteIpAddress?.ToString() ?? "", context.RequestAborted);
@@ -41,6 +41,11 @@ internal sealed class Login(RoleHost roles)
                 context.Items[UserLogin.Key] = login;
                 await (isPage ? ServePageAsync(context, next, login) : next(context));
                 return;
+            }
+
+            if (login is not null)
+            {
+                roles.ReportDenial(login.User, "/webui/");
             }
 
             await RefuseAsync(context, isPage, isRest, StatusCode.Unauthenticated, StatusCodes.Status401Unauthorized,

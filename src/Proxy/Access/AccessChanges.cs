@@ -19,7 +19,7 @@ internal sealed class AccessChanges(Catalog catalog, AccessControl access)
         for (var tries = 1; ; tries++)
         {
             var read = await ReadAsync(ct);
-            var changed = change(read);
+            var changed = access.Root.ApplyTo(change(read)); // A restore may bring the public password.
             if (changed == read)
             {
                 return StatusMapper.Success();

@@ -9,19 +9,27 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.Proxy.Access;
 
 /// <summary>Authenticates users and finds their permissions, using this process's view of the catalog.</summary>
-/// <param name="rootPassword">The password of root until users or roles are first changed.</param>
+/// <param name="rootPassword">The password of root, unless root has chosen another.</param>
 public sealed class AccessControl(CatalogView catalog, string rootPassword, TimeProvider time)
 {
     private readonly PasswordCheck _passwords = new(time);
-    private readonly Lazy<AccessRecord> _first = new(() => new AccessRecord
+    private readonly RootPassword _root = new(rootPassword);
+
+    /// <summary>In effect until users or roles are first changed.</summary>
+    private AccessRecord First => field ??= new()
     {
         Version = 0,
         Users = ImmutableSortedDictionary<string, UserRecord>.Empty.Add(
-            AccessRecord.Root, new UserRecord(PasswordHash.Of(rootPassword), [AccessRecord.AdminRole], "")),
+            AccessRecord.Root, new UserRecord(_root.Hash, [AccessRecord.AdminRole], "")),
         Roles = ImmutableSortedDictionary<string, string>.Empty.Add(AccessRecord.AdminRole, "").Add(AccessRecord.PublicRole, ""),
         Grants = UserPermissions.PublicGrants,
         PrivilegeGroups = ImmutableSortedDictionary<string, ImmutableSortedSet<string>>.Empty,
-    });
+    };
+
+    /// <summary>Null if logins are not required.</summary>
+    internal AccessFailures? Failures { get; init; }
+
+    internal RootPassword Root => _root;
 
     internal FormerOwners FormerOwners { get; } = new(catalog, time);
 
@@ -41,13 +49,14 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
             : Decode(credentials.StartsWith(basic, StringComparison.OrdinalIgnoreCase) ? credentials[basic.Length..] : credentials);
         if (text?.Split(':', 2) is not [var user, var password])
         {
+            Failures?.LoginFailed(user: null, sender);
             return null;
         }
 
         await catalog.RequireLeaseAsync(ct);
         var access = Of(catalog.Current);
-        return await _passwords.IsRightAsync(password, access.Users.GetValueOrDefault(user)?.PasswordHash, sender, ct)
-            ? new UserLogin(user, password, access)
+        return await IsRightAsync(access, user, password, sender, ct) && access.Users[user].PasswordHash is var hash
+            ? new UserLogin(user, hash, _root.IsOwnHash(hash) ? password : null)
             : null;
     }
 
@@ -69,11 +78,12 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
         PasswordHash.Matches(password, Of(catalog.Current).Users[AccessRecord.Root].PasswordHash);
 
     // Refuses until the catalog is known: else root's first password would do while the server starts.
-    internal AccessRecord Of(CatalogSnapshot snapshot) => snapshot.Access
-        ?? (snapshot.Revision > 0 ? _first.Value : throw MiniMilvusException.Unavailable("starting: users have not been loaded yet"));
+    internal AccessRecord Of(CatalogSnapshot snapshot) => snapshot.Access is { } stored ? _root.ApplyTo(stored)
+        : snapshot.Revision > 0 ? First
+        : throw MiniMilvusException.Unavailable("starting: users have not been loaded yet");
 
     internal ValueTask<bool> IsRightAsync(string user, string password, string sender, CancellationToken ct) =>
-        _passwords.IsRightAsync(password, Of(catalog.Current).Users.GetValueOrDefault(user)?.PasswordHash, sender, ct);
+        IsRightAsync(Of(catalog.Current), user, password, sender, ct);
 
     internal bool IsValid(UserLogin login) => login.IsValid(Of(catalog.Current));
 
@@ -97,6 +107,22 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
 
     internal bool HaveNamesChanged(CatalogSnapshot since) => catalog.Current is var now
         && !(ReferenceEquals(now.Names, since.Names) && ReferenceEquals(now.Aliases, since.Aliases));
+
+    private async ValueTask<bool> IsRightAsync(AccessRecord access, string user, string password, string sender, CancellationToken ct)
+    {
+        var (hash, isRight) = (access.Users.GetValueOrDefault(user)?.PasswordHash, false);
+        try
+        {
+            return isRight = await _passwords.IsRightAsync(password, hash, sender, ct);
+        }
+        finally
+        {
+            if (!isRight) // Also if the caller did not wait for the answer.
+            {
+                Failures?.LoginFailed(hash is null ? null : user, sender);
+            }
+        }
+    }
 
     /// <summary>Null if the text is not Base64.</summary>
     internal static string? Decode(string base64)

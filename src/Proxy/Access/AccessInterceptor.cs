@@ -137,6 +137,7 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
             return permissions;
         }
 
+        access.Failures?.Denied(user, rpc);
         var denial = new RpcException(new Status(
             StatusCode.PermissionDenied, $"{rpc}: permission deny to {user} in the `{database}` database: expected {missing}"));
 
@@ -157,7 +158,7 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
 
         if (AccessTarget.Of(request, current, permissions.Snapshot)?.All(target => permissions.Permits(need, target)) != true)
         {
-            return need.Privilege.Length == 0 ? "a grant in the database"
+            return need.Privilege.Length == 0 ? "a grant in the database, or on the collection"
                 : need.Scope == GrantScope.Server ? $"the privilege {need.Privilege} on the database *"
                 : request is RenameCollectionRequest ? $"the privilege {need.Privilege} in the source and the target database"
                 : $"the privilege {need.Privilege}";
@@ -176,7 +177,7 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
         return wouldGain ? "the same privileges on the collection that the user has on its new name" : null;
     }
 
-    /// <summary>These RPCs report an unknown id as finished. An id from a database hidden from the user becomes one.</summary>
+    /// <summary>These RPCs report an unknown id as finished. The id of a collection that is hidden from the user becomes one.</summary>
     private static void HideForeignIds(IMessage? request, UserPermissions permissions)
     {
         var snapshot = permissions.Snapshot;
@@ -200,6 +201,6 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
                 ? id
                 : UnknownId;
 
-        bool IsVisible(CollectionRecord? owner) => owner is not null && permissions.CanSee(owner.Database);
+        bool IsVisible(CollectionRecord? owner) => owner is not null && permissions.MayKnow(new(owner.Database, owner.Name));
     }
 }

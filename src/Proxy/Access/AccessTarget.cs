@@ -30,11 +30,15 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
             UnpinSnapshotDataRequest r => SnapshotHandler.PinnedBy(snapshot, r.PinId) is { } pinned
                 ? ById(pinned.Collection, snapshot)
                 : null,
+            BatchDescribeCollectionRequest r => r.CollectionID.Select(id => ById(new CollectionId(id), snapshot)).ToList() is var byId
+                && byId.Contains(null) ? null : [.. Named(database, r.CollectionName), .. byId.SelectMany(target => target!)],
+            GetFlushAllStateRequest r => [new(database), .. Named(database, r.FlushTargets.SelectMany(t => t.CollectionNames))],
+            DescribeAliasRequest r => [new(database, r.Alias)],
             RunAnalyzerRequest { CollectionName: "" } => [new(null)],
             GetImportStateRequest r => snapshot.Imports.GetValueOrDefault(r.Task) is { } job ? ById(job.Collection, snapshot) : null,
             GetFlushStateRequest { CollectionName: "" } r =>
                 [.. r.SegmentIDs.Select(id => OwnerOf(id, snapshot)).OfType<CollectionRecord>().Select(Of)],
-            _ when CollectionsIn(request) is { Count: > 0 } names => [.. names.Select(name => new AccessTarget(database, name))],
+            _ when CollectionsIn(request) is { Count: > 0 } names => [.. Named(database, names)],
             _ when MessageFields.Read(request, "CollectionID") is long id and not 0 => ById(new CollectionId(id), snapshot),
             _ => [new(database)],
         };
@@ -44,6 +48,7 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
     public static bool UsesIds(IMessage? request) =>
         request is GetImportStateRequest or GetFlushStateRequest or GetCompactionStateRequest or GetCompactionPlansRequest
             or GetRestoreSnapshotStateRequest or UnpinSnapshotDataRequest or DescribePrewarmTaskRequest
+            or BatchDescribeCollectionRequest { CollectionID.Count: > 0 }
         || (MessageFields.Read(request, "CollectionID") is long and not 0 && CollectionsIn(request).Count == 0);
 
     /// <summary>The database in the message, else the current one; null if the message has no such field.</summary>
@@ -72,6 +77,9 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
 
     public static CollectionRecord? OwnerOf(long segment, CatalogSnapshot snapshot) =>
         snapshot.Collections.Values.FirstOrDefault(c => snapshot.FindSegment(c.Id, new SegmentId(segment)) is not null);
+
+    private static IEnumerable<AccessTarget> Named(string? database, IEnumerable<string> names) =>
+        names.Select(name => new AccessTarget(database, name));
 
     private static AccessTarget Of(CollectionRecord collection) => new(collection.Database, collection.Name);
 

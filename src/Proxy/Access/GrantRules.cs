@@ -6,9 +6,13 @@ namespace MiniMilvus.Proxy.Access;
 /// <summary>Rejects a grant that would allow more, or something else, than it says.</summary>
 internal static class GrantRules
 {
+    private const int NameLengthMax = 255;
+
     /// <param name="type">The object type of a v1 request; null for a v2 request, which names none.</param>
     public static void Check(AccessRecord access, string privilege, string? type, string database, string name)
     {
+        CheckName("database", database);
+        CheckName("object", name);
         var members = Privileges.MembersOf(access, privilege);
         if (members is null && privilege != Privileges.All && !Privileges.Levels.ContainsKey(privilege))
         {
@@ -46,6 +50,19 @@ internal static class GrantRules
         {
             throw MiniMilvusException.Invalid($"privilege group [{group}]: privileges are not the same privilege level: "
                 + $"found {first} ({Privileges.Levels[first]}) and {second} ({Privileges.Levels[second]})");
+        }
+    }
+
+    private static void CheckName(string what, string name)
+    {
+        if (name.Length > NameLengthMax)
+        {
+            throw MiniMilvusException.Invalid($"{what} name: expected at most {NameLengthMax} characters, found {name.Length}");
+        }
+
+        if (name.Length > 1 && name.Contains(Privileges.All, StringComparison.Ordinal))
+        {
+            throw MiniMilvusException.Invalid($"{what} name: expected a name or '*', found '{name}'; patterns are not supported");
         }
     }
 

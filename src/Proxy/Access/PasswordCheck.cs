@@ -54,11 +54,11 @@ internal sealed class PasswordCheck(TimeProvider time)
             {
                 if (IsKnown(kept, mark) || MatchesHash(password, kept, mark))
                 {
-                    Remember(_loggedIn, (kept, sender));
+                    Remember(_loggedIn, (kept, sender), true);
                     return true;
                 }
 
-                Remember(_wrong, wrong);
+                Remember(_wrong, wrong, true);
                 await Task.Delay(s_penalty, time, CancellationToken.None); // Disconnecting must not shorten the penalty.
                 return false;
             }
@@ -73,14 +73,14 @@ internal sealed class PasswordCheck(TimeProvider time)
         Compared?.Invoke();
         if (PasswordHash.Matches(password, kept ?? s_nobody.Value) && kept is not null)
         {
-            _right[kept] = mark; // As many as there are users, and one more with each change of a password.
+            Remember(_right, kept, mark); // One for each user, and one more with each change of a password.
             return true;
         }
 
         return false;
     }
 
-    private static void Remember<TKey>(ConcurrentDictionary<TKey, bool> cache, TKey key)
+    private static void Remember<TKey, TValue>(ConcurrentDictionary<TKey, TValue> cache, TKey key, TValue value)
         where TKey : notnull
     {
         if (cache.Count >= CacheEntriesMax)
@@ -88,7 +88,7 @@ internal sealed class PasswordCheck(TimeProvider time)
             cache.Clear();
         }
 
-        cache[key] = true;
+        cache[key] = value;
     }
 
     private bool IsKnown(string? kept, byte[] mark) =>

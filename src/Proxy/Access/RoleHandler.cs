@@ -19,14 +19,14 @@ internal sealed class RoleHandler(AccessChanges changes, SchemaValidator names)
         return changes.ChangeAsync(
             a => a.Roles.ContainsKey(name)
                 ? throw MiniMilvusException.Invalid($"role already exists: {name}")
-                : a with { Roles = a.Roles.Add(name, role!.Description) }, ct);
+                : a with { Roles = a.Roles.Add(name, UserHandler.Description(role!.Description)) }, ct);
     }
 
     public ValueTask<Status> AlterAsync(AlterRoleRequest request, CancellationToken ct) => changes.ChangeAsync(
         a =>
         {
             Require(a, request.RoleName);
-            return a with { Roles = a.Roles.SetItem(request.RoleName, request.Description) };
+            return a with { Roles = a.Roles.SetItem(request.RoleName, UserHandler.Description(request.Description)) };
         }, ct);
 
     public ValueTask<Status> DropAsync(DropRoleRequest request, CancellationToken ct) => changes.ChangeAsync(

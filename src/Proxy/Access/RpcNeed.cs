@@ -21,4 +21,7 @@ internal readonly record struct RpcNeed(string Privilege, string Object, GrantSc
     public const string Collection = "Collection";
     public const string Global = "Global";
     public const string User = "User";
+
+    /// <summary>Whether a grant on one collection counts. Milvus gives some such privileges the type Global.</summary>
+    public bool IsOnCollection => Object == Collection || Privilege is "DescribeCollection" or "DescribeAlias" or "ListAliases";
 }

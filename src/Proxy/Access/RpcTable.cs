@@ -11,7 +11,7 @@ internal static class RpcTable
     private static readonly (string Object, string Privilege, string Rpcs)[] s_rows =
     [
         ("", "", "Connect GetVersion CheckHealth AllocTimestamp GetMetrics GetComponentStates ListDatabases HasCollection "
-            + "ShowCollections GetPartitionStatistics GetReplicas RunAnalyzer "
+            + "ShowCollections GetReplicas RunAnalyzer "
             + "GetPersistentSegmentInfo GetQuerySegmentInfo GetFlushAllState GetCompactionState GetCompactionStateWithPlans"),
         (RpcNeed.Global, "CreateCollection", "CreateCollection AlterCollection AlterCollectionField "
             + "AddCollectionFunction AlterCollectionFunction DropCollectionFunction"),
@@ -59,7 +59,7 @@ internal static class RpcTable
         (RpcNeed.Collection, "LoadBalance", "LoadBalance"),
         (RpcNeed.Collection, "GetLoadState", "GetLoadState DescribePrewarmTask"),
         (RpcNeed.Collection, "GetLoadingProgress", "GetLoadingProgress"),
-        (RpcNeed.Collection, "GetStatistics", "GetCollectionStatistics"),
+        (RpcNeed.Collection, "GetStatistics", "GetCollectionStatistics GetPartitionStatistics"),
         (RpcNeed.Collection, "CreatePartition", "CreatePartition"),
         (RpcNeed.Collection, "DropPartition", "DropPartition"),
         (RpcNeed.Collection, "HasPartition", "HasPartition"),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
@@ -13,28 +14,35 @@ internal sealed class UserHandler(AccessChanges changes, AccessControl access, S
 {
     private const int PasswordMin = 6;
     private const int PasswordMax = 72;
+    private const int DescriptionBytesMax = 1024;
 
     public ValueTask<Status> CreateAsync(CreateCredentialRequest request, CancellationToken ct)
     {
         names.Name("user", request.Username, alsoAllowed: "-.");
-        var user = new UserRecord(PasswordHash.Of(Password(request.Password)), [], request.Description);
+        var user = new UserRecord(PasswordHash.Of(Password(request.Password)), [], Description(request.Description));
         return changes.ChangeAsync(
             a => a.Users.ContainsKey(request.Username)
                 ? throw MiniMilvusException.Invalid($"user already exists: {request.Username}")
                 : a with { Users = a.Users.Add(request.Username, user) }, ct);
     }
 
-    public async ValueTask<Status> UpdateAsync(UpdateCredentialRequest request, string sender, CancellationToken ct)
+    /// <param name="caller">Root may omit the old password. Without logins, everybody is root.</param>
+    public async ValueTask<Status> UpdateAsync(UpdateCredentialRequest request, string caller, string sender, CancellationToken ct)
     {
         var hash = "";
         if (request.NewPassword.Length > 0)
         {
-            if (AccessControl.Decode(request.OldPassword) is not { } old || !await access.IsRightAsync(request.Username, old, sender, ct))
+            var isReset = caller == AccessRecord.Root && request.OldPassword.Length == 0;
+            var old = AccessControl.Decode(request.OldPassword);
+            if (!isReset && (old is null || !await access.IsRightAsync(request.Username, old, sender, ct)))
             {
                 throw MiniMilvusException.Invalid($"old password not correct for {request.Username}");
             }
 
-            hash = PasswordHash.Of(Password(request.NewPassword));
+            var password = Password(request.NewPassword);
+            hash = (request.Username, password) == (AccessRecord.Root, RootPassword.Public) && access.Root.ReplacesPublic
+                ? throw MiniMilvusException.Invalid("invalid password: root cannot have the public default while another is configured")
+                : PasswordHash.Of(password);
         }
 
         return await changes.ChangeAsync(
@@ -45,7 +53,7 @@ internal sealed class UserHandler(AccessChanges changes, AccessControl access, S
                 {
                     Users = a.Users.SetItem(
                         request.Username, new UserRecord(hash.Length > 0 ? hash : user.PasswordHash, user.Roles,
-                            request.HasDescription ? request.Description : user.Description))
+                            request.HasDescription ? Description(request.Description) : user.Description))
                 };
             }, ct);
     }
@@ -89,13 +97,21 @@ internal sealed class UserHandler(AccessChanges changes, AccessControl access, S
             return a with { Users = a.Users.SetItem(request.Username, user with { Roles = roles }) };
         }, ct);
 
+    /// <summary>All users and roles share one metadata value, and every user may describe itself.</summary>
+    public static string Description(string text) => Encoding.UTF8.GetByteCount(text) is var bytes && bytes > DescriptionBytesMax
+        ? throw MiniMilvusException.Invalid($"description: expected at most {DescriptionBytesMax} bytes, found {bytes}")
+        : text;
+
     private static bool IsOnUser(GrantRecord grant, string name) => grant.Object == RpcNeed.User && grant.ObjectName == name;
 
     private static UserRecord Require(AccessRecord access, string name) =>
         access.Users.GetValueOrDefault(name) ?? throw MiniMilvusException.Invalid($"not found the user: {name}");
 
     /// <summary>Clients send it in Base64.</summary>
-    private static string Password(string sent) => AccessControl.Decode(sent) is { Length: >= PasswordMin and <= PasswordMax } password
-        ? password
-        : throw MiniMilvusException.Invalid($"invalid password: expected {PasswordMin} to {PasswordMax} characters, in Base64");
+    private static string Password(string sent) => AccessControl.Decode(sent) switch
+    {
+        { Length: >= PasswordMin and <= PasswordMax } password => password,
+        null => throw MiniMilvusException.Invalid($"invalid password: expected {PasswordMin} to {PasswordMax} characters, in Base64"),
+        _ => throw MiniMilvusException.Invalid($"invalid password: expected {PasswordMin} to {PasswordMax} characters"),
+    };
 }

@@ -11,8 +11,8 @@ public sealed class UserLogin
     private string _hash;
     private string? _initialPassword;
 
-    internal UserLogin(string user, string password, AccessRecord access) =>
-        (User, _hash, _initialPassword) = (user, access.Users[user].PasswordHash, access.Version == 0 ? password : null);
+    internal UserLogin(string user, string hash, string? initialPassword) =>
+        (User, _hash, _initialPassword) = (user, hash, initialPassword);
 
     public string User { get; }
 
@@ -21,7 +21,7 @@ public sealed class UserLogin
     {
         var hash = access.Users.GetValueOrDefault(User)?.PasswordHash;
 
-        // Until users are first stored, each process has its own hash of root's initial password.
+        // Until it is stored, each process has its own hash of root's configured password.
         if (hash is not null && hash != _hash && _initialPassword is not null && PasswordHash.Matches(_initialPassword, hash))
         {
             (_hash, _initialPassword) = (hash, null);

@@ -34,16 +34,17 @@ internal sealed class UserPermissions
 
     public bool CanSee(string database) => _grants.Exists(g => IsIn(g, database) && !IsInitial(g));
 
-    public bool CanSee(CollectionRecord collection) => _grants.Exists(g => IsIn(g, collection.Database) && !IsInitial(g)
-        && (g.ObjectName is Privileges.All || Snapshot.FindCollection(collection.Database, g.ObjectName)?.Id == collection.Id)
-        && Privileges.Levels.Any(p => p.Value != PrivilegeLevel.Cluster && Privileges.Includes(_access, g, p.Key)));
+    public bool CanSee(CollectionRecord collection) => HasGrantOn(new(collection.Database, collection.Name));
+
+    /// <summary>Whether the user may learn that the collection or alias exists. If not, it looks like one that does not.</summary>
+    public bool MayKnow(AccessTarget target) => HasGrantOn(target) || Permits(RpcTable.Needs["DescribeCollection"], target);
 
     public bool Permits(RpcNeed need, AccessTarget target)
     {
         var isVisible = need.Scope != GrantScope.Database || target.Database is null || CanSee(target.Database);
         if (!isVisible || need.Privilege.Length == 0)
         {
-            return isVisible;
+            return isVisible && (need.Scope != GrantScope.Database || target.Name is null || MayKnow(target));
         }
 
         return (need.Object == RpcNeed.User && target.Name == _user) || _grants.Exists(
@@ -58,7 +59,7 @@ internal sealed class UserPermissions
     public bool WouldGain(AccessTarget collection, AccessTarget newName) => _grants
         .Where(g => g.ObjectName == newName.Name && IsIn(g, newName.Database))
         .Any(g => RpcTable.Needs.Values.Any(
-            need => need.Object == RpcNeed.Collection && Privileges.Includes(_access, g, need.Privilege) && !Permits(need, collection)));
+            need => need.IsOnCollection && Privileges.Includes(_access, g, need.Privilege) && !Permits(need, collection)));
 
     /// <summary>
     /// Whether the user could read rows in a fork or a moved collection that the user may not read in its source. A user who manages the
@@ -71,6 +72,14 @@ internal sealed class UserPermissions
 
         bool ManagesGrants(AccessTarget place) => Permits(RpcTable.Needs["OperatePrivilege"], new(place.Database));
     }
+
+    private bool HasGrantOn(AccessTarget target) => _grants.Exists(g => IsIn(g, target.Database) && !IsInitial(g)
+        && (g.ObjectName == Privileges.All || g.ObjectName == target.Name
+            || (Find(target) is { } collection && Find(target with { Name = g.ObjectName })?.Id == collection.Id))
+        && Privileges.Levels.Any(p => p.Value != PrivilegeLevel.Cluster && Privileges.Includes(_access, g, p.Key)));
+
+    private CollectionRecord? Find(AccessTarget target) =>
+        target is { Database: { } database, Name: { } name } ? Snapshot.FindCollection(database, name) : null;
 
     private static bool IsInitial(GrantRecord grant) =>
         grant.Role == AccessRecord.PublicRole && PublicGrants.Contains(grant with { Grantor = AccessRecord.Root });
@@ -86,7 +95,6 @@ internal sealed class UserPermissions
     /// <summary>A grant on a collection also covers its aliases. A grant on an alias covers only requests that use the alias.</summary>
     private bool Names(GrantRecord grant, RpcNeed need, AccessTarget target) =>
         grant.ObjectName == Privileges.All
-        || (need.Object != RpcNeed.Global && grant.ObjectName == target.Name)
-        || (need.Object == RpcNeed.Collection && target is { Database: { } database, Name: { } name }
-            && Snapshot.FindCollection(database, name)?.Name == grant.ObjectName);
+        || ((need.IsOnCollection || need.Object == RpcNeed.User) && grant.ObjectName == target.Name)
+        || (need.IsOnCollection && Find(target)?.Name == grant.ObjectName);
 }

@@ -13,7 +13,8 @@ public sealed partial class MilvusGrpcService
         RunStatus(context, ct => _handlers.Users.CreateAsync(request, ct));
 
     public override Task<WireStatus> UpdateCredential(UpdateCredentialRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.Users.UpdateAsync(request, context.Peer[..Math.Max(0, context.Peer.LastIndexOf(':'))], ct));
+        RunStatus(context, ct => _handlers.Users.UpdateAsync(
+            request, Caller(context), context.Peer[..Math.Max(0, context.Peer.LastIndexOf(':'))], ct));
 
     public override Task<WireStatus> DeleteCredential(DeleteCredentialRequest request, ServerCallContext context) =>
         RunStatus(context, ct => _handlers.Users.DeleteAsync(request.Username, ct));

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Errors;
 using WireStatus = MiniMilvus.Contracts.Wire.Common.Status;
 
@@ -36,7 +37,8 @@ public sealed partial class MilvusGrpcService
             status => new TruncateCollectionResponse { Status = status });
 
     public override Task<BoolResponse> HasCollection(HasCollectionRequest request, ServerCallContext context) =>
-        Run(context, ct => Database(context, request.DbName) is var database && CanSee(context, database)
+        Run(context, ct => Database(context, request.DbName) is var database
+            && AccessInterceptor.PermissionsOf(context)?.MayKnow(new(database, request.CollectionName)) != false
                 ? _handlers.Collections.HasAsync(database, request, ct)
                 : ValueTask.FromResult(new BoolResponse { Status = StatusMapper.Success() }),
             status => new BoolResponse { Status = status });

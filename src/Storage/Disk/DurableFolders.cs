@@ -25,6 +25,16 @@ internal static class DurableFolders
         return new DirectoryInfo(root);
     }
 
+    /// <summary>Creates a folder, if necessary, and closes it to other accounts.</summary>
+    public static void CreatePrivate(string root)
+    {
+        var folder = CreateRoot(root);
+        if (!OperatingSystem.IsWindows())
+        {
+            folder.UnixFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        }
+    }
+
     public static void CreateBelow(string root, string folder) =>
         Create(folder, at => at.Length <= root.Length ? Directory.Exists(at) : HasEntries(at));
 

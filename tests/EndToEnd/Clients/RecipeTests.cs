@@ -85,6 +85,16 @@ public sealed class RecipeTests : IAsyncLifetime
     }
 
     [ToolFact("sh", "curl", "jq")]
+    public async Task Recipes_reset_a_password_and_revoke_the_grants_of_public()
+    {
+        await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[..3]);
+
+        Assert.Empty((await PostAsync("roles/describe", """{"roleName": "public"}""")).AsArray());
+        await AssertStopsAsync("MILVUS_TOKEN='shop-app:a long password'; dump books none", "auth check");
+        await AssertStopsAsync("MILVUS_TOKEN='shop-app:another long password'; dump books none", "permission deny");
+    }
+
+    [ToolFact("sh", "curl", "jq")]
     public async Task Recipes_export_all_rows_and_change_the_model_and_the_index()
     {
         await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[0]);

@@ -1,0 +1,44 @@
+using System.Runtime.CompilerServices;
+using MiniMilvus.Core.Catalog;
+
+namespace MiniMilvus.Proxy.Access;
+
+/// <summary>
+/// Puts the configured password of root in the place of Milvus's default, which everybody knows. The default gets into the metadata with
+/// the first user or role of a server that has no password configured, and from there into its backups.
+/// </summary>
+internal sealed class RootPassword(string configured)
+{
+    public const string Public = "Milvus";
+
+    private readonly Lazy<string> _hash = new(() => PasswordHash.Of(configured));
+    private readonly ConditionalWeakTable<AccessRecord, AccessRecord> _applied = [];
+    private readonly Lock _lock = new();
+    private (string Hash, bool IsPublic) _lastCompared = ("", false);
+
+    /// <summary>Salted, so each process has its own until one of them stores it.</summary>
+    public string Hash => _hash.Value;
+
+    public bool ReplacesPublic => configured != Public;
+
+    public bool IsOwnHash(string hash) => _hash.IsValueCreated && hash == Hash;
+
+    /// <summary>Returns the record that is in effect. The next change of a user or role stores it.</summary>
+    public AccessRecord ApplyTo(AccessRecord stored) => ReplacesPublic ? _applied.GetValue(stored, Replace) : stored;
+
+    private AccessRecord Replace(AccessRecord stored)
+    {
+        var root = stored.Users[AccessRecord.Root];
+        lock (_lock) // A comparison takes a tenth of a second, so only one is made for each hash.
+        {
+            if (_lastCompared.Hash != root.PasswordHash)
+            {
+                _lastCompared = (root.PasswordHash, PasswordHash.Matches(Public, root.PasswordHash));
+            }
+
+            return _lastCompared.IsPublic
+                ? stored with { Users = stored.Users.SetItem(AccessRecord.Root, root with { PasswordHash = Hash }) }
+                : stored;
+        }
+    }
+}
