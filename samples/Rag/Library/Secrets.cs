@@ -41,7 +41,9 @@ internal static partial class Secrets
     [GeneratedRegex($@"(^config|\.({Settings}))$", RegexOptions.IgnoreCase)]
     private static partial Regex SettingsName();
 
-    [GeneratedRegex(@"BEGIN [A-Z0-9 ]*PRIVATE KEY( BLOCK)? ?-{4,5}(\r|\n|\\n)|PuTTY-User-Key-File-\d: |AGE-SECRET-KEY-1\w{50}")]
+    /// <summary>A manual shows the format of a key with a placeholder, such as XXXX or an ellipsis, in place of the Base64 data.</summary>
+    [GeneratedRegex(@"BEGIN [A-Z0-9 ]*PRIVATE KEY( BLOCK)? ?-{4,5}(\r|\n|\\r|\\n)(?:(?!-{4} ?END )[\s\S]){0,400}?"
+        + @"(?!.?[Xx]{8})[A-Za-z0-9+/]{12}|PuTTY-User-Key-File-\d: |AGE-SECRET-KEY-1\w{50}")]
     private static partial Regex PrivateKey();
 
     [GeneratedRegex(@"\b(gh[pousr]_|github_pat_|glpat-|xox[bp]-|sk_live_|sk-(proj|ant)-|"

@@ -31,6 +31,16 @@ public sealed class ExclusionTests : IDisposable
         Assert.Equal(reason, FileContent.Read(Write(name, start + new string('A', 40))).Exclusion);
 
     [Theory]
+    [InlineData(@"\nXXXX\n", null)]
+    [InlineData("\nXXXXXXXXXXXXXXXXXXXXXXXX\n", null)]
+    [InlineData("\n...\n", null)]
+    [InlineData("\r\n  MIIEvQIBADANBgkqhkiG9w0BAQEFAASC\r\n", SkippedFiles.PrivateKey)]
+    [InlineData("\nProc-Type: 4,ENCRYPTED\n\nMIIEvQIBADANBgkqhkiG9w0BAQEFAASC\n", SkippedFiles.PrivateKey)]
+    public void Key_markers_exclude_a_file_only_if_they_enclose_key_data(string body, string? reason) => Assert.Equal(
+        reason,
+        FileContent.Read(Write("guide.md", $"-----BEGIN PRIVATE KEY-----{body}-----END PRIVATE KEY-----\nAuthentication")).Exclusion);
+
+    [Theory]
     [InlineData("weights.bin", '\u0001', 65_536)]
     [InlineData("core", '\0', 65_536)]
     [InlineData("scan.pdf", '\u0001', 100_000)]
