@@ -15,7 +15,7 @@ internal static class DeliberateBreaks
         {
             var next = lines[i].Trim();
             var needed = lines[i - 1].TrimEnd().Length + 1 + next.Split(' ')[0].Length;
-            if (!Lines.TryJoin(lines[i - 1].TrimEnd(), next, out _)
+            if (!Lines.IsHyphenated(lines[i - 1].TrimEnd(), next)
                 && needed < (char.IsLower(next[0]) ? RoomBeforeLowerCase * longest : Room * Math.Max(longest, width)))
             {
                 return i;

@@ -83,8 +83,10 @@ internal sealed partial class ExcelCells
     };
 
     // Phonetic runs repeat Japanese text in another script.
-    private static string RichText(OpenXmlElement text) =>
-        Unescape(string.Concat(text.Descendants<S.Text>().Where(t => t.Parent is not S.PhoneticRun).Select(t => t.Text)));
+    private static string RichText(OpenXmlElement text) => string.Concat(text.Descendants<S.Text>()
+        .Where(t => t.Parent is not S.PhoneticRun)
+        .Select(t => t.PreviousSibling()?.GetFirstChild<S.VerticalTextAlignment>()?.Val?.InnerText == "superscript"
+            ? TidyText.Superscript(Unescape(t.Text)) : Unescape(t.Text)));
 
     private static string Unescape(string text) =>
         Escape().Replace(text, m => $"{(char)int.Parse(m.Groups[1].ValueSpan, NumberStyles.HexNumber, CultureInfo.InvariantCulture)}");

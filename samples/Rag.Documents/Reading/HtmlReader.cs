@@ -71,6 +71,9 @@ internal static partial class HtmlReader
                         Flush(kind, level);
                         VisitBlock(child, kind);
                         break;
+                    case IElement child when HtmlSight.IsRaised(child):
+                        _text.Append(TidyText.Superscript(sight.TextOf(child)));
+                        break;
                     case IElement child:
                         VisitInline(child, kind, level);
                         break;
@@ -97,7 +100,7 @@ internal static partial class HtmlReader
                     Visit(block, TextBlockKind.ListItem);
                     break;
                 case "PRE":
-                    document.Add(TextBlockKind.Code, block.TextContent, line: line);
+                    document.Add(TextBlockKind.Code, sight.TextOf(block, "\n"), line: line);
                     break;
                 default:
                     Visit(block, kind is TextBlockKind.Heading ? TextBlockKind.Paragraph : kind);
@@ -127,8 +130,8 @@ internal static partial class HtmlReader
             _text.Clear();
         }
 
-        // Old pages lay out their text in tables: those hold blocks or other tables, or have one column.
-        private static bool IsData(IHtmlTableElement table) =>
-            table.QuerySelector("table, h1, h2, h3, h4, ul, ol, p + p") is null && table.Rows.Any(r => r.Cells.Length > 1);
+        // Old pages use tables for layout. Those contain headings or other tables, or have their columns in a single row.
+        private static bool IsData(IHtmlTableElement table) => table.QuerySelector("table, h1, h2, h3, h4") is null
+            && table.Rows.Count(r => r.Cells.Length > 1) > (table.QuerySelector("ul, ol, p + p") is null ? 0 : 1);
     }
 }

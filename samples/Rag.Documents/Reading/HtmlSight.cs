@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.Text;
 using System.Text.RegularExpressions;
 using AngleSharp.Dom;
 
@@ -39,33 +38,20 @@ internal sealed partial class HtmlSight
         (Unseen.Contains(element.TagName.ToUpperInvariant()) && !_openers.Contains(element))
         || element.GetAttribute("role") == "navigation" || IsMenu(element) || (IsHidden(element) && !_opened.Contains(element.Id ?? ""));
 
-    /// <summary>In one line.</summary>
-    public string TextOf(IElement element)
-    {
-        var text = new StringBuilder();
-        Append(text, element);
-        return text.ToString();
-    }
+    public static bool IsRaised(IElement element) => element.LocalName == "sup" || HasStyle(element, "vertical-align:super")
+        || element is { ParentElement.LocalName: "msup", PreviousElementSibling: not null };
 
-    private void Append(StringBuilder text, IElement element)
+    public string TextOf(IElement element, string lineBreak = " ") => string.Concat(element.ChildNodes.Select(node => node switch
     {
-        foreach (var node in element.ChildNodes)
-        {
-            if (node is IText words)
-            {
-                text.Append(words.Data.ReplaceLineEndings(" "));
-            }
-            else if (node is IElement child && !IsUnseen(child))
-            {
-                var space = child.TagName == "BR" || IsBlock(child) ? " " : "";
-                text.Append(space);
-                Append(text, child);
-                text.Append(space);
-            }
-        }
-    }
+        IText text => text.Data.ReplaceLineEndings(lineBreak),
+        IElement child when IsUnseen(child) => "",
+        IElement { TagName: "BR" } => lineBreak,
+        IElement child when IsRaised(child) => TidyText.Superscript(TextOf(child)),
+        IElement child => IsBlock(child) ? lineBreak + TextOf(child, lineBreak) + lineBreak : TextOf(child, lineBreak),
+        _ => "",
+    }));
 
-    /// <summary>Old pages only name their menus so. What a restaurant calls its menu has more than links.</summary>
+    /// <summary>Old pages mark their navigation only by name. "Menu" is not such a name, because restaurants use it for content.</summary>
     private static bool IsMenu(IElement element) =>
         MenuName().IsMatch($"{element.Id} {element.ClassName}") && element.QuerySelector("a[href]") is not null
         && LettersIn(element.TextContent) == element.QuerySelectorAll("a[href]").Sum(a => LettersIn(a.TextContent));
@@ -74,13 +60,15 @@ internal sealed partial class HtmlSight
 
     private static bool IsHidden(IElement element) =>
         element.HasAttribute("hidden") || element.GetAttribute("role") is "dialog" or "alertdialog"
-        || (element.GetAttribute("style") is { } style
-            && style.Replace(" ", "", StringComparison.Ordinal).Contains("display:none", StringComparison.OrdinalIgnoreCase));
+        || HasStyle(element, "display:none") || HasStyle(element, "visibility:hidden") || HasStyle(element, "line-through");
+
+    private static bool HasStyle(IElement element, string style) => element.GetAttribute("style")
+        ?.Replace(" ", "", StringComparison.Ordinal).Contains(style, StringComparison.OrdinalIgnoreCase) == true;
 
     private static IEnumerable<string> Targets(IElement opener) =>
         Opening.SelectMany(name => (opener.GetAttribute(name) ?? "").Split(' '))
             .Select(id => id.TrimStart('#')).Where(id => id.Length > 0);
 
-    [GeneratedRegex(@"(?<![a-z])(nav|navi|navbar|navigation|menu|breadcrumbs?|toc|toctree)(?![a-z])", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"(?<![a-z])(nav|navi|navbar|navigation|breadcrumbs?|toc|toctree)(?![a-z])", RegexOptions.IgnoreCase)]
     private static partial Regex MenuName();
 }

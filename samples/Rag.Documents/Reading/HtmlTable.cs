@@ -33,7 +33,7 @@ internal static class HtmlTable
             foreach (var cell in row.Cells)
             {
                 AddCovered(cells);
-                var text = sight.TextOf(cell);
+                var text = sight.IsUnseen(cell) || sight.IsUnseen(row) || sight.IsUnseen(row.ParentElement!) ? "" : sight.TextOf(cell);
                 for (var i = 0; i < Math.Max(1, cell.ColumnSpan) && cells.Count < ColumnsMax; i++)
                 {
                     // A wide name stands above each of its columns, a wide text is said once.

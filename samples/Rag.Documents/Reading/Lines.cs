@@ -10,6 +10,10 @@ internal static partial class Lines
     /// <returns>Null for a line that begins no list item.</returns>
     public static string? Bullet(string line) => ListMark().Match(line) is { Success: true } mark ? mark.Value : null;
 
+    /// <summary>Removes a bullet, but neither the number of an item nor what may be the sign of a number: "- 5 °C".</summary>
+    public static string WithoutBullet(string line) => Bullet(line) is [var mark, ..] bullet && !char.IsLetterOrDigit(mark) && mark != '('
+        && !(mark is '+' or '-' or '–' && char.IsDigit(line.ElementAtOrDefault(bullet.Length))) ? line[bullet.Length..] : line;
+
     /// <summary>Whether a line begins a list item, and not the rest of a date: "… endet am", "3. Mai um 18 Uhr".</summary>
     public static bool BeginsItem(string line, string above) =>
         Bullet(line) is not null && !(BeforeDate().IsMatch(above) && Date().IsMatch(line));
@@ -20,14 +24,9 @@ internal static partial class Lines
     /// <summary>Whether a line begins with a name for what it says: "Light: full sun".</summary>
     public static bool HasLabel(string line) => Label().IsMatch(line);
 
-    /// <summary>A word that was divided at the line's end becomes whole; "Vor- und Nachteile" were two.</summary>
-    public static bool TryJoin(string above, string below, out string whole)
-    {
-        var isDivided = Divided().IsMatch(above) && below.Length > 0 && char.IsLower(below[0])
-            && (above[^1] == SoftHyphen || !Conjunction().IsMatch(below));
-        whole = isDivided ? above[..^1] + below : above;
-        return isDivided;
-    }
+    /// <summary>Whether a word is hyphenated across two lines. "Vor- und Nachteile" is not one word.</summary>
+    public static bool IsHyphenated(string above, string below) => Divided().IsMatch(above) && below.Length > 0 && char.IsLower(below[0])
+        && (above[^1] == SoftHyphen || !Conjunction().IsMatch(below));
 
     [GeneratedRegex(@"^([•▪●◦‣·*–+-]|\(?\d{1,2}[.)]|\(?[a-z]\))\s+")]
     private static partial Regex ListMark();

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Markdig;
+using Markdig.Extensions.EmphasisExtras;
 using Markdig.Extensions.Tables;
 using Markdig.Extensions.Yaml;
 using Markdig.Syntax;
@@ -13,8 +14,8 @@ namespace MiniMilvus.Rag.Reading;
 internal static partial class MarkdownReader
 {
     private static readonly MarkdownPipeline Pipeline = new MarkdownPipelineBuilder()
-        .UsePipeTables().UseGridTables().UseYamlFrontMatter().UseEmphasisExtras()
-        .UseTaskLists().UseDefinitionLists().UseAutoLinks().Build();
+        .UsePipeTables().UseGridTables().UseYamlFrontMatter().UseEmphasisExtras(EmphasisExtraOptions.Strikethrough)
+        .UseDefinitionLists().UseAutoLinks().Build();
 
     public static DocumentView Read(string name, SourceText source)
     {
@@ -140,11 +141,23 @@ internal static partial class MarkdownReader
             case EmphasisInline { DelimiterChar: '~', DelimiterCount: 2 }: // struck out
                 break;
             case ContainerInline container:
-                var start = text.Length;
+                var (start, tagEnd) = (text.Length, -1);
+                // The asterisks of 2*3*4 are operators.
+                var isProduct = container is EmphasisInline { DelimiterChar: '*' } && start > 0 && char.IsDigit(text[^1]);
+                var mark = isProduct ? new string('*', ((EmphasisInline)container).DelimiterCount) : "";
+                text.Append(mark);
                 foreach (var child in container)
                 {
                     Append(text, child);
+                    var html = (child as HtmlInline)?.Tag.ToUpperInvariant().TrimEnd('>').Split(' ')[0];
+                    tagEnd = html is "<SUP" or "<DEL" or "<S" or "<STRIKE" ? text.Length : tagEnd;
+                    if (tagEnd >= 0 && html is "</SUP" or "</DEL" or "</S" or "</STRIKE")
+                    {
+                        var inner = text.ToString(tagEnd, text.Length - tagEnd);
+                        text.Remove(tagEnd, inner.Length).Append(html == "</SUP" ? TidyText.Superscript(inner) : "");
+                    }
                 }
+                text.Append(mark);
                 if (container is LinkInline { Url: { } url } && ContactAddress.In(url) is { } address
                     && !text.ToString(start, text.Length - start).Contains(address, StringComparison.OrdinalIgnoreCase))
                 {

@@ -5,7 +5,7 @@ namespace MiniMilvus.Rag.Reading;
 
 /// <summary>
 /// Removes tables of contents and indexes, which match a question as well as its section does but never answer it. A price list looks the
-/// same, so a list is removed only if its entries are found on the pages that their numbers refer to, or as headings.
+/// same, so an entry is removed only if its text is found on the page that its number refers to, or as a heading.
 /// </summary>
 internal static partial class PdfContents
 {
@@ -18,8 +18,7 @@ internal static partial class PdfContents
     /// <summary>Page 1 follows the table of contents within this many pages.</summary>
     private const int FrontMatterPagesMax = 40;
 
-    /// <param name="Number">Null for a Roman numeral.</param>
-    private sealed record Entry(int Index, string Title, int? Number, bool HasLeader);
+    private sealed record Entry(int Index, string Title, int Number, bool HasLeader);
 
     public static List<PdfLine> Without(List<PdfLine> lines, Func<PdfLine, bool> isHeading)
     {
@@ -39,20 +38,16 @@ internal static partial class PdfContents
             var mayBeStale = isAscending && run[^1].Number <= lines[^1].Page;
             var found = run.FindAll(e => IsFound(e, offset) || (mayBeStale && e.HasLeader && headings.Contains(e.Title)));
             // The names in a table of small counts may happen to be listed on some other page. A real index refers to many pages.
-            var mostOnOnePage = found.CountBy(e => e.Number ?? -e.Index).Select(c => c.Value).DefaultIfEmpty().Max();
+            var mostOnOnePage = found.CountBy(e => e.Number).Select(c => c.Value).DefaultIfEmpty().Max();
             if (found.Count >= EntriesMin && found.Count * 2 >= run.Count && mostOnOnePage < (isAscending ? 1 : 0.25) * found.Count)
             {
-                var listed = run.FindAll(e => e.HasLeader || IsFound(e, offset));
-                var first = listed[0].Index;
-                var title = Enumerable.Range(1, LinesBetweenMax).FirstOrDefault(i => i <= first && Title().IsMatch(lines[first - i].Text));
-                removed.UnionWith(Enumerable.Range(first - title, listed[^1].Index - first + title + 1));
+                removed.UnionWith(found.Select(e => e.Index));
             }
         }
         return [.. lines.Where((_, i) => !removed.Contains(i))];
 
-        bool IsFound(Entry entry, int offset) => entry.Number is { } number
-            ? entry.Title.Length > 2 && pages.GetValueOrDefault(number + offset, "").Contains(entry.Title, StringComparison.Ordinal)
-            : entry.HasLeader;
+        bool IsFound(Entry entry, int offset) => entry.Title.Length > 2
+            && pages.GetValueOrDefault(entry.Number + offset, "").Contains(entry.Title, StringComparison.Ordinal);
     }
 
     private static Entry? Parse(PdfLine line, int index)
@@ -62,7 +57,7 @@ internal static partial class PdfContents
             return null;
         }
         var title = LettersOf(match.Groups["title"].Value);
-        var number = int.TryParse(match.Groups["page"].ValueSpan, CultureInfo.InvariantCulture, out var page) ? page : (int?)null;
+        var number = int.Parse(match.Groups["page"].ValueSpan, CultureInfo.InvariantCulture);
         return new Entry(index, title, number, match.Groups["leader"].Success);
     }
 
@@ -70,12 +65,7 @@ internal static partial class PdfContents
 
     // "Title . . . . 12", "Title <tab> 12" or "term, 12, 15". A tab separates cells.
     [GeneratedRegex(
-        @"(?<title>[^\t]*)((?<leader>(\s*[.·…_]){2,})\s*|\t|, (?=[0-9]))(?<page>[0-9]{1,4}|[ivxlc]+)((, |[–-])[0-9]{1,4})*$",
+        @"(?<title>[^\t]*)((?<leader>(\s*[.·…_]){2,})\s*|\t|, (?=[0-9]))(?<page>[0-9]{1,4})((, |[–-])[0-9]{1,4})*$",
         RegexOptions.RightToLeft)]
     private static partial Regex PageReference();
-
-    [GeneratedRegex(
-        @"^((table of )?contents|index|inhalt(sverzeichnis)?|[ií]ndice( general)?|table des matières|sommaire|目\s?[录次])$",
-        RegexOptions.IgnoreCase)]
-    private static partial Regex Title();
 }

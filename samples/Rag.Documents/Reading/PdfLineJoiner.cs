@@ -18,7 +18,7 @@ internal sealed partial class PdfLineJoiner(IEnumerable<PdfLine> lines)
         {
             return above + below;
         }
-        if (Lines.TryJoin(last, below, out _))
+        if (Lines.IsHyphenated(last, below))
         {
             var (head, tail) = (LastLetters().Match(last[..^1]).Value, string.Concat(next.TakeWhile(char.IsLetter)));
             var isCompound = _frequency.GetValueOrDefault($"{head}-{tail}") > _frequency.GetValueOrDefault(head + tail);

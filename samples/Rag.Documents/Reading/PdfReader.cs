@@ -1,45 +1,45 @@
 using System.Text.RegularExpressions;
 using MiniMilvus.Rag.Passages;
 using UglyToad.PdfPig;
+using UglyToad.PdfPig.Content;
 using UglyToad.PdfPig.Exceptions;
 
 namespace MiniMilvus.Rag.Reading;
 
 /// <summary>
-/// Reads PDFs. Positioned glyphs become words and lines; running heads, page numbers and tables of contents are removed; the remaining
-/// lines become headings, paragraphs and tables. Form values follow the text of their page.
+/// Reads PDFs. Positioned glyphs become words and lines, which become headings, paragraphs and tables. Headers and footers are kept
+/// once. They and form values follow any paragraph or table that crosses their page break.
 /// </summary>
 internal static partial class PdfReader
 {
     private const double HeadingSize = 1.12;
     private const double ParagraphGap = 1.7;
+    private const int StampCharsMax = 100, PagesListed = 10;
 
     public static DocumentView Read(string name, byte[] bytes)
     {
         var document = new DocumentBuilder(name);
         using var pdf = Open(bytes);
-        var (form, pages, values) = (new PdfForm(pdf), new List<List<PdfLine>>(), new Queue<(int Page, string Text)>());
+        var (form, pages, pictures) = (new PdfForm(pdf), new List<List<PdfLine>>(), new List<int>());
+        var extras = new List<(int BeforePage, int Page, TextBlockKind Kind, string Text)>();
         foreach (var page in pdf.GetPages())
         {
             pages.Add(PdfLine.Of(page));
-            foreach (var value in form.Values(page, pages[^1]))
-            {
-                values.Enqueue((page.Number, value));
-            }
+            extras.AddRange(form.Values(page, pages[^1]).Select(value => (page.Number + 1, page.Number, TextBlockKind.TableRow, value)));
+            pictures.AddRange(IsPicture(page) ? [page.Number] : []);
         }
-        if (pages.TrueForAll(p => p.Count == 0))
-        {
-            AddValuesBefore(int.MaxValue);
-            return document.IsEmpty ? throw new UnreadableFileException("a PDF without text: perhaps scanned pages") : document.Build();
-        }
-        var bodySize = BodySize([.. pages.SelectMany(PdfReadingOrder.Of)]);
-        var lines = PdfContents.Without(
-            [.. PdfReadingOrder.Of(PdfDecoration.Without(pages, bodySize))], isHeading: line => HeadingLevel(line, bodySize) > 0);
+        document.Warning = pictures.Count == 0 ? null : $"text in pictures is not read: {pictures.Count} of {pages.Count} pages "
+            + $"may be scans (page {string.Join(", ", pictures.Take(PagesListed))}{(pictures.Count > PagesListed ? ", …" : "")})";
+        var bodySize = pages.Exists(p => p.Count > 0) ? BodySize([.. pages.SelectMany(PdfReadingOrder.Of)]) : 0;
+        extras.AddRange(PdfRunningHeads.Extract(pages, HeadingSize * bodySize)
+            .Select(head => (head.Line.Page + (head.IsHeader ? 0 : 1), head.Line.Page, TextBlockKind.Paragraph, head.Line.Text)));
+        var pending = new Queue<(int BeforePage, int Page, TextBlockKind Kind, string Text)>(extras.OrderBy(e => (e.BeforePage, e.Page)));
+        var lines = PdfContents.Without([.. pages.SelectMany(PdfReadingOrder.Of)], isHeading: line => HeadingLevel(line, bodySize) > 0);
         var joiner = new PdfLineJoiner(lines);
         var at = 0;
         while (at < lines.Count)
         {
-            AddValuesBefore(lines[at].Page);
+            AddExtras(lines[at].Page);
             if (PdfTable.Read(lines, at) is { Rows.Count: > 0 } table)
             {
                 TableRows.AddTo(document, table.Rows);
@@ -50,21 +50,25 @@ internal static partial class PdfReader
             AddParagraph(document, lines[at..next], joiner, HeadingLevel(lines[at], bodySize));
             at = next;
         }
-        AddValuesBefore(int.MaxValue);
+        AddExtras(int.MaxValue);
         if (pdf.Information.Title is { Length: > 3 } title && !title.Contains('.', StringComparison.Ordinal))
         {
             document.SetTitle(title);
         }
-        return document.Build();
+        return document.IsEmpty ? throw new UnreadableFileException("a PDF without text: perhaps scanned pages") : document.Build();
 
-        void AddValuesBefore(int page)
+        void AddExtras(int page)
         {
-            while (values.TryPeek(out var value) && value.Page < page)
+            while (pending.TryPeek(out var extra) && extra.BeforePage <= page)
             {
-                document.Add(TextBlockKind.TableRow, values.Dequeue().Text, page: value.Page);
+                document.Add(extra.Kind, pending.Dequeue().Text, page: extra.Page);
             }
         }
     }
+
+    /// <summary>A scanned page may still have a few words of text, such as a stamp or a page number.</summary>
+    private static bool IsPicture(Page page) => page.NumberOfImages > 0 && page.Letters.Count < StampCharsMax
+        && (page.Letters.Count == 0 || page.GetImages().Sum(image => image.BoundingBox.Area) > page.Width * page.Height / 2);
 
     private static PdfDocument Open(byte[] bytes)
     {
@@ -110,10 +114,9 @@ internal static partial class PdfReader
     /// <summary>A paragraph that continues on the next page is split after a sentence, so that each sentence cites its own page.</summary>
     private static void AddParagraph(DocumentBuilder document, List<PdfLine> lines, PdfLineJoiner joiner, int level)
     {
-        var (text, page) = (lines[0].Text, lines[0].Page);
-        var bullet = Lines.Bullet(text);
-        var kind = level > 0 ? TextBlockKind.Heading : bullet is not null ? TextBlockKind.ListItem : TextBlockKind.Paragraph;
-        text = char.IsLetterOrDigit(text[0]) || text[0] == '(' ? text : text[(bullet?.Length ?? 0)..];
+        var (text, page) = (Lines.WithoutBullet(lines[0].Text), lines[0].Page);
+        var kind = level > 0 ? TextBlockKind.Heading
+            : Lines.Bullet(lines[0].Text) is null ? TextBlockKind.Paragraph : TextBlockKind.ListItem;
         foreach (var part in lines.Skip(1).GroupBy(l => l.Page))
         {
             var pageStart = text.Length;

@@ -3,55 +3,56 @@ using System.Text.RegularExpressions;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>
-/// Finds running heads and feet whose text changes with the chapter. They are recognized by position: a baseline that holds only the
-/// outermost line of a page, set apart from the text, where most lines recur or carry the page number.
-/// </summary>
+/// <summary>Finds page headers and footers: lines at the edge of a page that recur on most pages or carry the page number.</summary>
 internal static partial class PdfRunningHeads
 {
-    private const int PagesMin = 3;
-    private const double GapEmMin = 1.5;
+    private const int EdgeLines = 2, PagesMin = 3;
 
-    /// <summary>Larger text is a title, as on slides.</summary>
-    private const double SizeRatioMax = 1.12;
-
+    /// <summary>Removes the headers and footers from the pages, so that sentences and tables continue across page breaks.</summary>
     /// <param name="pages">The lines of each page, from top to bottom.</param>
-    public static HashSet<PdfLine> Find(List<List<PdfLine>> pages, double bodySize)
+    /// <returns>The first occurrence of each removed line, except bare page numbers.</returns>
+    public static List<(PdfLine Line, bool IsHeader)> Extract(List<List<PdfLine>> pages, double headingSize)
     {
-        var linesAt = pages.SelectMany(p => p).CountBy(BaselineOf).ToDictionary();
-        var candidates = pages.Where(p => p.Count > 0).SelectMany(p => new[] { Outermost(p), Outermost(Enumerable.Reverse(p)) })
-            .Distinct().Where(c => c.IsApart && c.Line.Size <= SizeRatioMax * bodySize).ToList();
-        var baselines = candidates.GroupBy(c => BaselineOf(c.Line))
-            .Where(band => band.Count() >= Math.Max(PagesMin, 0.8 * linesAt[band.Key])
-                && band.Count(c => c.IsRow) * 2 < band.Count() && Recurs([.. band.Select(c => c.Line)]))
-            .Select(band => band.Key).ToList();
-        // A tall glyph may shift a head by a point.
-        return [.. candidates.Select(c => c.Line).Where(line => baselines.Exists(b => Math.Abs(b - BaselineOf(line)) <= 1))];
+        var edges = pages.SelectMany(page => page.GroupBy(l => l.Angle, (_, lines) => lines.ToList())).SelectMany(lines => lines
+            .Select((line, i) => (Line: line, IsHeader: i * 2 < lines.Count, Below: lines.ElementAtOrDefault(i + 1)))
+            .Where((_, i) => i < EdgeLines || i >= lines.Count - EdgeLines)).ToList();
+        var texts = edges.DistinctBy(e => (e.Line.Page, e.Line.Text)).CountBy(e => e.Line.Text).ToDictionary();
+        var offsets = edges.SelectMany(e => Numbers(e.Line).Select(n => n.Position).Distinct()).CountBy(p => p).ToDictionary();
+        var (seen, kept) = (new HashSet<string>(StringComparer.Ordinal), new List<(PdfLine, bool)>());
+        foreach (var (line, isHeader, below) in pages.Count > 1 ? edges : [])
+        {
+            // "Day 2" in large type is a heading, even on page 2.
+            var (isLarge, isBare) = (line.Size > headingSize, BarePageNumber().IsMatch(line.Text));
+            var (number, position) = Numbers(line).FirstOrDefault(n => !isLarge
+                && (offsets[n.Position] >= (isBare ? 2 : PagesMin) || (isBare && n.Position.Offset == 0)));
+            var isRoman = isBare && !line.Text.Any(char.IsDigit);
+            if (number is null && !isRoman && (pages.Count < PagesMin || texts[line.Text] * 2 <= pages.Count))
+            {
+                continue;
+            }
+            // A number above the page's position in the file may count something else, such as invoices.
+            var isPageNumber = number is not null && position.Offset <= 0;
+            var isFirst = !isRoman && !(isBare && isPageNumber)
+                && seen.Add(isPageNumber ? line.Text.Remove(number!.Index, number.Length).Trim() : line.Text);
+            // A letterhead, a title or the header row of a table belongs to the text below it.
+            var isTableHeader = number is null && line.Cells.Count > 1 && below?.Cells.Count > 1;
+            if (!isFirst || !(isLarge || isTableHeader || (isHeader && line.Page == 1)))
+            {
+                pages[line.Page - 1].Remove(line);
+                kept.AddRange(isFirst ? [(line, isHeader)] : []);
+            }
+        }
+        return kept;
     }
 
-    private static double BaselineOf(PdfLine line) => Math.Round(line.Baseline);
+    /// <summary>Page numbers share a baseline, and differ from the position in the file by a constant offset.</summary>
+    private static IEnumerable<(Match Number, (double Baseline, int Offset) Position)> Numbers(PdfLine line) => Number().Matches(line.Text)
+        .Select(n => (n, (Math.Round(line.Baseline), int.Parse(n.ValueSpan, CultureInfo.InvariantCulture) - line.Page)));
 
-    /// <summary>The rows of a table may be far apart too, but they are evenly spaced.</summary>
-    private static (PdfLine Line, bool IsApart, bool IsRow) Outermost(IEnumerable<PdfLine> inward)
-    {
-        var line = inward.First();
-        var gaps = inward.Skip(1).Take(2).Select(l => Math.Abs(l.Baseline - line.Baseline)).ToList();
-        return (line, gaps.Count == 0 || gaps[0] > GapEmMin * line.Size, gaps.Count == 2 && gaps[0] < 1.2 * (gaps[1] - gaps[0]));
-    }
+    // Not \d, which also matches digits that int.Parse rejects.
+    [GeneratedRegex(@"(?<![0-9][.,:]?)[0-9]{1,5}(?![.,:]?[0-9])")]
+    private static partial Regex Number();
 
-    private static bool Recurs(List<PdfLine> band)
-    {
-        var texts = band.CountBy(l => l.Text).ToDictionary();
-        var firstCells = band.CountBy(l => l.Cells[0].Text).ToDictionary();
-        var offsets = band.SelectMany(PageOffsets).CountBy(offset => offset).ToDictionary();
-        // A first cell that never changes, beside one that always does, is the label of a form field.
-        return band.Count(l => texts[l.Text] > 1 || (firstCells.Count > 1 && firstCells[l.Cells[0].Text] > 1)
-            || PageOffsets(l).Any(offset => offsets[offset] >= PagesMin)) * 2 > band.Count;
-    }
-
-    private static IEnumerable<int> PageOffsets(PdfLine line) =>
-        OuterNumber().Matches(line.Text).Select(n => line.Page - int.Parse(n.ValueSpan, CultureInfo.InvariantCulture)).Distinct();
-
-    [GeneratedRegex(@"(?<=^\W*)[0-9]{1,5}(?= |\W*$)|(?<= )[0-9]{1,5}(?=( / [0-9]+)?\W*$)")]
-    private static partial Regex OuterNumber();
+    [GeneratedRegex(@"^[\p{P} ]*((page|seite|p\.|s\.)? ?\d+( ?(of|von|/) ?\d+)?|(?-i:[ivx]{1,6}))[\p{P} ]*$", RegexOptions.IgnoreCase)]
+    private static partial Regex BarePageNumber();
 }

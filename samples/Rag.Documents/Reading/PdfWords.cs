@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using UglyToad.PdfPig.Content;
 using UglyToad.PdfPig.Core;
 using UglyToad.PdfPig.DocumentLayoutAnalysis;
@@ -9,7 +10,7 @@ namespace MiniMilvus.Rag.Reading;
 /// Groups the glyphs of a page into words. TeX writes no space characters, and shrinks the gaps of a tight line below the 0.2 em at which
 /// PdfPig begins a new word, so PdfPig's words are split again at narrower gaps.
 /// </summary>
-internal static class PdfWords
+internal static partial class PdfWords
 {
     /// <summary>Wider than kerning and narrower than the tightest word space.</summary>
     private const double SpaceEmMin = 0.12;
@@ -20,8 +21,8 @@ internal static class PdfWords
         .Select((glyphs, i) => (Letter: glyphs[^1], Text: string.Concat(glyphs.Select(g => RightToLeft.Visual(g.Value))), Order: i))
         .GroupWhile((_, next) => WidthOf(next.Letter) == 0) // an accent has no direction of its own
         .GroupBy(cluster => AngleOf(cluster[0].Letter), (angle, clusters) => (angle, NearestNeighbourWordExtractor.Instance
-            .GetWords([.. clusters.SelectMany(c => c).Select(l => Upright(l.Letter, l.Text, angle, l.Order))]).SelectMany(Split)
-            .Select(ToCell).Where(word => !word.Text.All(IsSpaceOrAccent)).OrderBy(word => word.Order).ToList()));
+            .GetWords([.. WithSuperscripts(clusters.SelectMany(c => c).Select(l => Upright(l.Letter, l.Text, angle, l.Order)))])
+            .SelectMany(Split).Select(ToCell).Where(word => !word.Text.All(IsSpaceOrAccent)).OrderBy(word => word.Order).ToList()));
 
     // PdfPig's DuplicateOverlappingTextProcessor misses narrow letters such as "i".
     private static IEnumerable<Letter> WithoutOverprints(IReadOnlyList<Letter> letters)
@@ -30,6 +31,13 @@ internal static class PdfWords
         return letters.Where((l, i) => !Enumerable.Range(((int)l.Location.X / 4) - 1, 3).Any(x => strips[(l.Value, x)].Any(other =>
             other.Index < i && Distances.Euclidean(l.Location, other.Item.Location) < Math.Min(0.6 * WidthOf(l), 0.15 * l.PointSize))));
     }
+
+    /// <summary>A superscript is smaller than the text that it directly follows, and above its baseline.</summary>
+    private static IEnumerable<Letter> WithSuperscripts(IEnumerable<Letter> letters) => letters
+        .GroupWhile((run, next) => next.PointSize < 0.9 * run[0].PointSize
+            && (next.StartBaseLine.Y - run[0].StartBaseLine.Y) / run[0].PointSize is > 0.15 and < 0.7
+            && Math.Abs(next.StartBaseLine.X - run[^1].EndBaseLine.X) < 0.3 * run[0].PointSize)
+        .SelectMany(run => run.Select((l, i) => i == 0 ? l : Upright(l, TidyText.Superscript(l.Value), angle: 0, l.TextSequence)));
 
     private static bool IsSpaceOrAccent(char c) => char.IsWhiteSpace(c) || c is >= '\u0300' and <= '\u036F';
 
@@ -64,5 +72,9 @@ internal static class PdfWords
     private static PdfCell ToCell(List<Letter> word) => new(
         word.Min(l => l.BoundingBox.Left), word.Max(l => l.BoundingBox.Right), (word.Find(l => l.Width > 0) ?? word[0]).StartBaseLine.Y,
         string.Concat(word.Select(l => l.Value)), Words: 1, word[0].PointSize,
-        word[0].FontName?.Contains("Bold", StringComparison.OrdinalIgnoreCase) == true, word.Min(l => l.TextSequence));
+        word[0].FontDetails.IsBold || BoldFontName().IsMatch(word[0].FontName ?? ""), word.Min(l => l.TextSequence));
+
+    // TeX's bold fonts, such as CMBX12 and NimbusRomNo9L-Medi, declare no weight.
+    [GeneratedRegex(@"(?i:bold)|BX[A-Z]*\d+$|-Medi(Ital)?$")]
+    private static partial Regex BoldFontName();
 }

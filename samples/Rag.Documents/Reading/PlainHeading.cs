@@ -35,7 +35,7 @@ internal static partial class PlainHeading
             || (line[^1] is ':' or '?' && next.Length > 0 && !IsQuestion(next));
         if (isHeading)
         {
-            document.AddHeading(Question().Replace(line, "").TrimEnd(':'), isCapital ? 2 : line[^1] == '?' ? 6 : 3, line: at + 1);
+            document.AddHeading(line.TrimEnd(':'), isCapital ? 2 : line[^1] == '?' ? 6 : 3, line: at + 1);
         }
         return isHeading ? 1 : 0;
     }

@@ -7,7 +7,7 @@ internal static class PlainTextReader
 
     public static DocumentView Read(string name, SourceText source)
     {
-        var lines = QuotedMail.Unmark(source.Normalized.Split('\n'));
+        var lines = source.Normalized.Split('\n');
         var width = lines.Select(l => l.TrimEnd().Length).Order().ElementAt(lines.Length * 9 / 10);
         var document = new DocumentBuilder(name, source);
         var tables = new AlignedColumns(lines);
@@ -40,26 +40,10 @@ internal static class PlainTextReader
             end++;
         }
         end = DeliberateBreaks.FirstOf(lines, first, end, width);
-        var text = Joined([.. lines[first..end].Select(l => l.Trim())]);
-        var bullet = Lines.Bullet(text);
-        document.Add(
-            bullet is null ? TextBlockKind.Paragraph : TextBlockKind.ListItem,
-            char.IsLetterOrDigit(text[0]) || text[0] == '(' ? text : text[(bullet?.Length ?? 0)..], line: first + 1);
+        var text = string.Join('\n', lines[first..end].Select(l => l.Trim()));
+        var kind = Lines.Bullet(text) is null ? TextBlockKind.Paragraph : TextBlockKind.ListItem;
+        document.Add(kind, Lines.WithoutBullet(text), line: first + 1);
         return end;
-    }
-
-    /// <summary>Line ends stay where they were counted; the rest of a divided word moves up.</summary>
-    private static string Joined(string[] lines)
-    {
-        for (var i = 1; i < lines.Length; i++)
-        {
-            var word = lines[i].Split(' ')[0];
-            if (Lines.TryJoin(lines[i - 1], lines[i], out _) && Lines.TryJoin(lines[i - 1], word, out var whole))
-            {
-                (lines[i - 1], lines[i]) = (whole, lines[i][word.Length..].TrimStart());
-            }
-        }
-        return string.Join('\n', lines);
     }
 
     // A line that was wrapped is about as long as lines get, or the next one goes on in lower case.

@@ -13,18 +13,23 @@ internal static class PowerPointReader
         using var file = PresentationDocument.Open(ZipPackage.Open(name, bytes), isEditable: false);
         var presentation = file.PresentationPart ?? throw new UnreadableFileException("damaged: a PowerPoint file without slides");
         var document = new DocumentBuilder(name);
+        var footers = new HashSet<string>(StringComparer.Ordinal);
         foreach (var (i, id) in (presentation.Presentation?.SlideIdList?.Elements<P.SlideId>() ?? []).Index())
         {
-            AddSlide(document, (SlidePart)presentation.GetPartById(id.RelationshipId?.Value ?? ""), i + 1);
+            if (presentation.GetPartById(id.RelationshipId?.Value ?? "") is SlidePart slide && slide.Slide?.Show?.Value != false)
+            {
+                AddSlide(document, slide, i + 1, footers);
+            }
         }
         return document.Build();
     }
 
-    private static void AddSlide(DocumentBuilder document, SlidePart slide, int page)
+    private static void AddSlide(DocumentBuilder document, SlidePart slide, int page, HashSet<string> footers)
     {
         var shapes = (slide.Slide?.Descendants() ?? [])
             .Where(e => e is P.Shape or A.Table && !e.Ancestors<AlternateContentFallback>().Any())
-            .Where(e => PlaceholderOf(e) is not ("ftr" or "hdr" or "dt" or "sldNum") && Text(e).Length > 0).ToList();
+            .Where(e => PlaceholderOf(e) != "sldNum" && Text(e).Length > 0)
+            .Where(e => PlaceholderOf(e) is not ("ftr" or "hdr" or "dt") || footers.Add(Text(e))).ToList();
         var title = shapes.Find(s => PlaceholderOf(s) is "title" or "ctrTitle");
         var diagrams = slide.DiagramDataParts.Select(p => p.DataModelRoot).OfType<OpenXmlElement>();
         var notes = slide.NotesSlidePart?.NotesSlide?.Descendants<P.Shape>()
@@ -69,6 +74,11 @@ internal static class PowerPointReader
 
     private static string Text(OpenXmlElement shape) => string.Join(' ', shape.Descendants<A.Paragraph>().Select(Line)).Trim();
 
-    private static string Line(A.Paragraph paragraph) =>
-        string.Concat(paragraph.Descendants().Select(e => e switch { A.Text text => text.Text, A.Break => " ", _ => "" }));
+    private static string Line(A.Paragraph paragraph) => string.Concat(paragraph.Descendants().Select(e => e switch
+    {
+        A.Text { Parent: A.Run { RunProperties.Strike.InnerText: "sngStrike" or "dblStrike" } } => "",
+        A.Text { Parent: A.Run { RunProperties.Baseline: { HasValue: true, Value: > 0 } } } text => TidyText.Superscript(text.Text),
+        A.Text text => text.Text,
+        _ => e is A.Break ? " " : "",
+    }));
 }

@@ -50,7 +50,7 @@ internal static partial class RightToLeft
     [GeneratedRegex($@"[{Script}](\P{{L}}*[{Script}])*")]
     private static partial Regex Phrase();
 
-    [GeneratedRegex($@"\d*{OtherLetter}([^{Script}]*({OtherLetter}|\d))?|\d+([-.,:/\u066B\u066C]\d+)*%?")]
+    [GeneratedRegex($@"\d*{OtherLetter}([^{Script}]*({OtherLetter}|\d))?|\d+([-.,:/\u066B\u066C]\d+)*%?\p{{No}}*|\p{{No}}+")]
     private static partial Regex LeftToRight();
 
     [GeneratedRegex(@"(?<!\S)\)(?=\w)|(?<=\S)\((?!\w)")]

@@ -45,6 +45,10 @@ internal static class TidyText
         return clean.ToString().Trim('\n').TrimEnd();
     }
 
+    /// <summary>Converts the digits and signs of raised text to Unicode superscripts, so that 10⁵ does not read as 105.</summary>
+    public static string Superscript(string text) =>
+        string.Concat(text.Select(c => "0123456789+-−–".IndexOf(c, StringComparison.Ordinal) is >= 0 and var i ? "⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁻⁻"[i] : c));
+
     private static void Append(StringBuilder clean, char c)
     {
         if (c is >= '\uFB00' and <= '\uFB06')

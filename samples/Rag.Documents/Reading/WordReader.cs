@@ -16,6 +16,12 @@ internal static class WordReader
         var body = word.MainDocumentPart?.Document?.Body ?? throw new UnreadableFileException("damaged: a Word file without a body");
         var document = new DocumentBuilder(name);
         WordNumbering.Annotate(word.MainDocumentPart, body);
+        var margins = word.MainDocumentPart.HeaderParts.Concat<OpenXmlPart>(word.MainDocumentPart.FooterParts)
+            .SelectMany(p => p.RootElement?.Descendants<W.Paragraph>() ?? []).Select(WordText.Of);
+        foreach (var text in margins.Where(text => text.Any(char.IsLetter)).Distinct())
+        {
+            document.Add(TextBlockKind.Paragraph, text);
+        }
         new Walk(document, word.MainDocumentPart, body.Descendants<W.LastRenderedPageBreak>().Any()).Visit(body);
         document.SetTitle(word.PackageProperties.Title);
         return document.Build();
@@ -44,8 +50,8 @@ internal static class WordReader
                         AddNotes(table);
                         _page += table.Descendants<W.LastRenderedPageBreak>().Count();
                         break;
-                    case W.SdtBlock { SdtContentBlock: { } content }:
-                        Visit(content);
+                    case W.SdtBlock or W.SdtContentBlock or W.CustomXmlBlock:
+                        Visit(element);
                         break;
                 }
             }
@@ -66,7 +72,7 @@ internal static class WordReader
             }
             var level = properties?.OutlineLevel?.Val?.Value is { } outline and < 6 ? outline + 1
                 : _headings.GetValueOrDefault(properties?.ParagraphStyleId?.Val?.Value ?? "");
-            var text = Text(paragraph);
+            var text = WordText.Of(paragraph);
             if (level > 0 || IsBold(paragraph, text))
             {
                 document.AddHeading(text, level > 0 ? level : 6, Page);
@@ -92,16 +98,7 @@ internal static class WordReader
         private static IEnumerable<W.Run> RunsOf(W.Paragraph paragraph) => paragraph.Descendants<W.Run>().Where(r =>
             r.Ancestors<W.Paragraph>().First() == paragraph && r.Elements<W.Text>().Any(t => !string.IsNullOrWhiteSpace(t.Text)));
 
-        private static string Text(W.TableCell cell) => string.Join(' ', cell.Descendants<W.Paragraph>().Select(Text));
-
-        private static string Text(W.Paragraph paragraph) => paragraph.Annotation<string>() + string.Concat(
-            paragraph.Descendants().Where(e => e.Ancestors<W.Paragraph>().First() == paragraph).Select(element => element switch
-            {
-                W.Text run => run.Text,
-                W.TabChar or W.CarriageReturn or W.Break => " ",
-                W.NoBreakHyphen => "-",
-                _ => "",
-            }));
+        private static string Text(W.TableCell cell) => string.Join(' ', cell.Descendants<W.Paragraph>().Select(WordText.Of));
 
         /// <summary>The first row names the columns where it is marked so, or is bold and the next is not.</summary>
         private static TableShape ShapeOf(W.Table table) =>
@@ -117,8 +114,8 @@ internal static class WordReader
             && !cells.Exists(c => c.Any(char.IsDigit));
 
         private static bool IsBold(W.TableRow row) =>
-            row.Descendants<W.Paragraph>().Where(p => Text(p).Length > 0).ToList() is { Count: > 1 } paragraphs
-            && paragraphs.TrueForAll(p => IsBold(p, Text(p)));
+            row.Descendants<W.Paragraph>().Where(p => WordText.Of(p).Length > 0).ToList() is { Count: > 1 } paragraphs
+            && paragraphs.TrueForAll(p => IsBold(p, WordText.Of(p)));
 
         // Content controls may stand around rows and cells; a cell may hold another table.
         private static IEnumerable<W.TableRow> RowsOf(W.Table table) =>
@@ -151,9 +148,9 @@ internal static class WordReader
         /// <summary>Footnotes and endnotes, right below what they belong to.</summary>
         private void AddNotes(OpenXmlElement element)
         {
-            var notes = element.Descendants<W.FootnoteReference>()
+            var notes = element.Descendants<W.FootnoteReference>().Where(WordText.IsCurrent)
                 .Select(r => Note(part.FootnotesPart?.Footnotes?.Elements<W.Footnote>(), r.Id?.Value))
-                .Concat(element.Descendants<W.EndnoteReference>()
+                .Concat(element.Descendants<W.EndnoteReference>().Where(WordText.IsCurrent)
                     .Select(r => Note(part.EndnotesPart?.Endnotes?.Elements<W.Endnote>(), r.Id?.Value)));
             foreach (var text in notes)
             {
@@ -161,7 +158,7 @@ internal static class WordReader
             }
 
             static string Note(IEnumerable<W.FootnoteEndnoteType>? all, long? id) =>
-                string.Join(' ', all?.FirstOrDefault(n => n.Id?.Value == id)?.Descendants<W.Paragraph>().Select(Text) ?? []);
+                string.Join(' ', all?.FirstOrDefault(n => n.Id?.Value == id)?.Descendants<W.Paragraph>().Select(WordText.Of) ?? []);
         }
 
         // The style's own name is English in every language of Word; its id is not.

@@ -22,6 +22,7 @@ public sealed class ExcelTests
     [InlineData("<c s='5'><v>0.60416666666666663</v></c>", "14:30")]
     [InlineData("<c s='6'><v>1.5</v></c>", "36:00:00")]
     [InlineData("<c><v>0.30000000000000004</v></c>", "0.3")]
+    [InlineData("<c t='inlineStr'><is><r><t>10</t></r><r><rPr><vertAlign val='superscript'/></rPr><t>5</t></r></is></c>", "10⁵")]
     [InlineData("<c t='b'><v>1</v></c>", "TRUE")]
     [InlineData("<c t='str'><f>A9</f><v>two_x000D_lines</v></c>", "two lines")]
     [InlineData("<c t='e'><f>1/0</f><v>#DIV/0!</v></c>", "#DIV/0!")]

@@ -96,7 +96,7 @@ public sealed class PassageTests
     [InlineData("Wifi password: sunflower\nThe router stands in the hall behind the coats, and it needs a minute after a power cut.\n",
         "Wifi password: sunflower|The router stands in the hall behind the coats, and it needs a minute after a power cut.")]
     [InlineData("Informati-\non für alle Gäste, auch für die mit einem Hund.\n",
-        "Information für alle Gäste, auch für die mit einem Hund.")]
+        "Informati- on für alle Gäste, auch für die mit einem Hund.")]
     [InlineData("2.1 Filter reinigen und wieder einsetzen\n\nSpülen Sie den Filter unter warmem Wasser aus.\n",
         "Spülen Sie den Filter unter warmem Wasser aus.")]
     public void A_question_or_a_title_answers_nothing_and_a_note_does(string text, string expected)

@@ -27,11 +27,11 @@ public sealed class PdfBookTests
     [InlineData("{0}\t{1}")]
     [InlineData("{0}, {1}")]
     public void Table_of_contents_is_removed(string entry) =>
-        Assert.Equal(Texts(Chapters()), Texts([List("Contents", entry, [1, 2, 3, 4, 5, 6]), .. Chapters()]));
+        Assert.Equal(["Contents", .. Texts(Chapters())], Texts([List("Contents", entry, [1, 2, 3, 4, 5, 6]), .. Chapters()]));
 
     [Fact]
-    public void Table_of_contents_with_stale_page_numbers_is_removed() =>
-        Assert.Equal(Texts(Chapters()), Texts([List("Contents", "{0} ...... {1}", [1, 1, 1, 4, 7, 7]), .. Chapters()]));
+    public void Table_of_contents_with_stale_page_numbers_is_removed() => Assert.Equal(
+        ["Contents", .. Texts(Chapters())], Texts([List("Contents", "{0} ...... {1}", [1, 1, 1, 4, 7, 7]), .. Chapters()]));
 
     [Fact]
     public void List_with_leaders_is_kept_if_its_numbers_are_not_pages() => Assert.Contains(
@@ -42,13 +42,37 @@ public sealed class PdfBookTests
         "Charts: 2", Texts(List("Stock", "{0}\t{1}", [1, 1, 2, 1, 1, 1]), Lines("We sell", string.Join(", ", Topics))));
 
     [Fact]
-    public void Running_heads_that_change_with_the_chapter_are_removed() => Assert.Equal(
-        Texts(Chapters()),
-        Texts(Chapters(i => [(60, -30, 10, $"PART {"AABBCC"[i]}"), (300, -30, 10, Topics[i].ToUpperInvariant())])));
+    public void Line_between_the_entries_of_a_table_of_contents_is_kept() => Assert.Contains(
+        "Closed in May", Texts([[.. List("Contents", "{0} ...... {1}", [1, 2, 3, 4, 5, 6]), (60, 54, 4, "Closed in May")], .. Chapters()]));
+
+    [Theory, InlineData(10), InlineData(18)]
+    public void Letterhead_is_kept_once(int size) => Assert.Equal(
+        ["Harbor Bank", "Account 55120934", .. Texts(Chapters())],
+        Texts(Chapters(_ => [(60, -60, size, "Harbor Bank"), (60, -30, 10, "Account 55120934")])));
 
     [Fact]
-    public void Running_feet_with_the_page_number_on_alternating_sides_are_removed() => Assert.Equal(
-        Texts(Chapters()), Texts(Chapters(i => [(60, 710, 10, i % 2 == 0 ? $"{i + 11} On {Topics[i]}" : $"On {Topics[i]} {i + 11}")])));
+    public void Running_feet_that_change_with_the_chapter_are_kept_once() => Assert.Equal(
+        ["1 Part A", "Part B 4"],
+        Texts(Chapters(i => [(60, 710, 10, i % 2 == 0 ? $"{i + 1} Part {"AAABBB"[i]}" : $"Part {"AAABBB"[i]} {i + 1}")]))
+            .Where(text => text.Contains("Part", StringComparison.Ordinal)));
+
+    [Fact]
+    public void Kept_footer_does_not_interrupt_a_sentence() => Assert.Equal(
+        ["Boats are lifted by the crane, which is booked at the office.", "Harbor Ltd, page 1 of 3"],
+        Texts([.. "Boats are lifted by the|crane, which is booked at|the office.".Split('|')
+            .Select((line, i) => (Text[])[.. Lines(line), (60, 710, 10, $"Harbor Ltd, page {i + 1} of 3")])]));
+
+    [Theory, InlineData("Invoice 100{0}", 10), InlineData("Day {0}", 18), InlineData("${0}{0}", 10), InlineData("{0}{0}50", 10)]
+    public void Numbers_at_the_edge_of_a_page_are_kept_unless_they_are_page_numbers(string format, int size)
+    {
+        var lines = Topics.Select((_, i) => string.Format(null, format, i + 1)).ToList();
+        Assert.Empty(lines.Except(Texts(Chapters(i => [(60, -40, size, lines[i])]))));
+    }
+
+    [Theory, InlineData(3.5, 7, "10⁻⁵"), InlineData(0, 7, "10-5")]
+    public void Only_raised_digits_become_superscripts(double rise, double size, string expected) => Assert.Equal(
+        [$"Limit {expected} per gram"],
+        Texts([(60, 0, 10, "Limit 10"), (108, -rise, size, "-5"), (122, 0, 10, "per gram")]).Select(t => t.Replace("10 ", "10")));
 
     [Fact]
     public void Roman_page_numbers_are_removed() =>

@@ -1,3 +1,4 @@
+using MiniMilvus.Rag.Reading;
 using static MiniMilvus.Rag.Tests.Reading.ZipSamples;
 
 namespace MiniMilvus.Rag.Tests.Reading;
@@ -24,10 +25,26 @@ public sealed class PowerPointTests
             ("ppt/notes.xml", "presentationml.notesSlide", Slide("notes", Shape("body", "Mention the crane.") + Shape("sldNum", "1"))));
         Assert.Equal(
             [
-                "Heading 1: Budget", "Paragraph 1: Fees rise in May", "Paragraph 1: Mention the crane.",
+                "Heading 1: Budget", "Paragraph 1: Fees rise in May", "Paragraph 1: Sailing club", "Paragraph 1: Mention the crane.",
                 "Heading 2: Slide 2", "TableRow 2: Pier: North; Boat: Ida", "TableRow 2: Pier: North; Boat: Ole",
             ],
             Blocks("a.pptx", file));
+    }
+
+    [Theory]
+    [InlineData("baseline='30000'", "", "Fee $49¹|Club|Fee $49¹")]
+    [InlineData("strike='sngStrike'", "", "Fee $49|Club|Fee $49")]
+    [InlineData("strike='noStrike' baseline='0'", "show='0'", "Fee $491|Club")]
+    public void Slides_are_read_as_shown_with_their_footer_once(string format, string secondSlide, string expected)
+    {
+        var shapes = Shape("title", $"Fee $49</a:t></a:r><a:r><a:rPr {format}/><a:t>1") + Shape("ftr", "Club");
+        var file = Office(
+            ("ppt/deck.xml", "presentationml.presentation.main",
+                $"<presentation {Namespaces}><sldIdLst><sldId id='256' r:id='r0'/><sldId id='257' r:id='r1'/></sldIdLst></presentation>"),
+            ("ppt/_rels/deck.xml.rels", null, Relationships(("slide", "1.xml"), ("slide", "2.xml"))),
+            ("ppt/1.xml", "presentationml.slide", Slide("sld", shapes)),
+            ("ppt/2.xml", "presentationml.slide", Slide("sld", shapes).Insert("<sld ".Length, secondSlide + " ")));
+        Assert.Equal(expected, DocumentReader.Read("a.pptx", file).Text.Replace('\n', '|'));
     }
 
     private static string Slide(string root, string shapes) => $"<{root} {Namespaces}><cSld><spTree>{shapes}</spTree></cSld></{root}>";

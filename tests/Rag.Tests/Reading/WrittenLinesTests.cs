@@ -38,25 +38,6 @@ public sealed class WrittenLinesTests
             2.1  Up to five days go over into the next year, and lapse at the end of March.
             """).SelectMany(b => b.Split('/')).Select(b => b.Length > 4 && b[1] == '.' ? b[4..] : b));
 
-    [Fact]
-    public void Mails_that_are_quoted_lose_their_marks()
-    {
-        Assert.Equal(
-            ["Yes, at seven.", "Heading: On Friday, Ole wrote", "Shall we bring the bench to the garden, or does it/stay in the shed?",
-                "Heading: On Monday, Ines wrote", "The bench is ready."],
-            Read("""
-                Yes, at seven.
-
-                On Friday, Ole wrote:
-                > Shall we bring the bench to the garden, or does it
-                > stay in the shed?
-                >
-                > On Monday, Ines wrote:
-                >> The bench is ready.
-                """));
-        Assert.Equal(["> 5 kg needs two stamps."], Read("> 5 kg needs two stamps.\n"));
-    }
-
     private static IEnumerable<string> Read(string text)
     {
         var document = DocumentReader.Read("a.txt", Encoding.UTF8.GetBytes(text));

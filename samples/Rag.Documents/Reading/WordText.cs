@@ -1,0 +1,44 @@
+using DocumentFormat.OpenXml;
+using M = DocumentFormat.OpenXml.Math;
+using W = DocumentFormat.OpenXml.Wordprocessing;
+
+namespace MiniMilvus.Rag.Reading;
+
+/// <summary>The current text of a Word paragraph, without deleted, struck or hidden runs. Equations are linearized: (a+b)/2.</summary>
+internal static class WordText
+{
+    public static string Of(W.Paragraph paragraph) => IsCurrent(paragraph) ? paragraph.Annotation<string>() + Children(paragraph) : "";
+
+    public static bool IsCurrent(OpenXmlElement element) => !element.Ancestors().Any(IsRemoved);
+
+    private static bool IsRemoved(OpenXmlElement element) =>
+        element is W.DeletedRun or W.MoveFromRun || (element as W.TableRow)?.TableRowProperties?.GetFirstChild<W.Deleted>() is not null
+        || element.GetFirstChild<W.RunProperties>()?.Any(p => p is W.Vanish or W.Strike or W.DoubleStrike
+            && ((W.OnOffType)p).Val?.Value != false) == true;
+
+    private static string Children(OpenXmlElement? element) => string.Concat(element?.Select(Text) ?? []);
+
+    private static string Text(OpenXmlElement element) => element switch
+    {
+        W.TextBoxContent or W.ParagraphProperties => "",
+        _ when IsRemoved(element) => "",
+        W.Text or M.Text => element.InnerText,
+        W.TabChar or W.PositionalTab or W.CarriageReturn or W.Break => " ",
+        W.NoBreakHyphen => "-",
+        W.SymbolChar => "\uFFFD", // The code depends on the font, but dropping it would turn 5 µg into 5 g.
+        W.Run run when run.RunProperties?.VerticalTextAlignment?.Val?.InnerText == "superscript" => TidyText.Superscript(Children(run)),
+        M.Fraction fraction => $" {Operand(fraction.Numerator)}/{Operand(fraction.Denominator)} ",
+        M.SuperArgument or M.SubArgument or M.Limit when Operand(element) is { Length: > 0 } script =>
+            (element is M.SuperArgument ? "^" : "_") + script + " ",
+        M.Radical radical => $"{TidyText.Superscript(Children(radical.Degree))}√{Operand(radical.Base)}",
+        M.Nary nary => (nary.NaryProperties?.AccentChar?.Val?.Value ?? "∫") + Children(nary),
+        M.Delimiter { DelimiterProperties: var marks } => (marks?.BeginChar?.Val?.Value ?? "(")
+            + string.Join(marks?.SeparatorChar?.Val?.Value ?? "|", element.Elements<M.Base>().Select(Children))
+            + (marks?.EndChar?.Val?.Value ?? ")"),
+        M.Base { Parent: M.Nary or M.MatrixRow or M.EquationArray or M.MathFunction } => " " + Children(element),
+        _ => Children(element),
+    };
+
+    private static string Operand(OpenXmlElement? element) =>
+        Children(element) is var text && text.All(char.IsLetterOrDigit) ? text : $"({text})";
+}
