@@ -22,6 +22,10 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
     public void Show(Source source)
     {
         output.WriteLine($"Source   {Wording.Of(source)}");
+        foreach (var warning in Wording.Warnings(source))
+        {
+            output.WriteLine($"Warning  {warning}");
+        }
         foreach (var group in source.Skipped)
         {
             output.WriteLine($"Skipped  {Wording.Of(group)}");

@@ -57,6 +57,9 @@ internal static class Wording
         return $"{string.Join(", ", group.Paths.Take(named))}{more}: {group.Reason}";
     }
 
+    public static IEnumerable<string> Warnings(Source source) => source.Files.Where(f => f is { Warning: not null, Passages: > 0 })
+        .GroupBy(f => f.Warning!, f => f.Path).Select(paths => Of(new SkippedGroup(paths.Key, IsFailure: false, [.. paths])));
+
     public static string Percent(double share) =>
         share.ToString("P0", CultureInfo.InvariantCulture).Replace(" ", "", StringComparison.Ordinal);
 

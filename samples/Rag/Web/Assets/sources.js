@@ -54,6 +54,7 @@ export function mountSources({ open, notify }) {
     function fill() {
       render(files, indexed, file => el('li', {},
         el('button', { class: 'link', type: 'button', onclick: () => open({ source: id, path: file.path }) }, file.path),
+        Boolean(file.warning) && el('small', { class: 'warning' }, file.warning),
         el('small', {}, count(file.passages))));
       render(skippedFiles, source.skipped, group => el('li', {},
         el('strong', { class: group.isFailure ? 'bad' : '' }, `${group.reason} (${count(group.paths.length)})`),
