@@ -42,10 +42,11 @@ internal sealed record RagOptions
     public int ChatLength { get; init; } = WriterLimits.Default.Chars;
     public int ChatTimeoutSeconds { get; init; } = (int)WriterLimits.Default.Silence.TotalSeconds;
     public int ChatContext { get; init; } = WriterLimits.Default.ContextTokens;
+    public double? ChatTemperature { get; init; }
     public bool AllowOtherAccounts { get; init; }
     public bool Plain { get; init; }
     public string WorkingFolder { get; init; } = Environment.CurrentDirectory;
-    internal WriterLimits ChatLimits => new(ChatLength, TimeSpan.FromSeconds(ChatTimeoutSeconds), ChatContext);
+    internal WriterLimits ChatLimits => new(ChatLength, TimeSpan.FromSeconds(ChatTimeoutSeconds), ChatContext, ChatTemperature);
     internal (double?, int, Uri?, string, WriterLimits) Answering => (Threshold, Passages, ChatUrl, ChatModel, ChatLimits);
     internal (Uri?, string, string, string) Embedding => (EmbeddingsUrl, EmbeddingsModel, QueryPrefix, PassagePrefix);
 
@@ -104,7 +105,7 @@ internal sealed record RagOptions
             "The sentences of this many hits of the hybrid search, and of two fifths more, are reranked.");
         Add<double?>("--threshold", default, (o, v) => o with { Threshold = v },
             "Confidence (0 to 1, default 0.5) below which the best match is marked as unsure, or, if it is unrelated, replaced by \"I "
-            + "don't know\". 0 always answers.", ParseThreshold);
+            + "don't know\". 0 always answers.", result => ParseNumber(result, most: 1));
         Add<Uri?>("--embeddings-url", default, (o, v) => o with { EmbeddingsUrl = v },
             "Base address of an OpenAI-compatible endpoint (…/v1) or of Ollama, for embeddings.", ParseAddress);
         Add("--embeddings-model", defaults.EmbeddingsModel, (o, v) => o with { EmbeddingsModel = v }, "Its model.");
@@ -123,8 +124,12 @@ internal sealed record RagOptions
         Add("--chat-timeout", defaults.ChatTimeoutSeconds, (o, v) => o with { ChatTimeoutSeconds = v },
             "Seconds for which the language model may send nothing.", ParseCount);
         Add("--chat-context", defaults.ChatContext, (o, v) => o with { ChatContext = v },
-            "Tokens in the language model's context, at least 2048. The prompt takes up to three quarters.",
+            "Tokens in the language model's context, at least 2048. The prompt takes up to three quarters. This does not "
+            + "resize the model's context; for Ollama, set OLLAMA_CONTEXT_LENGTH on its server.",
             result => ParseCount(result, least: 2_048));
+        Add<double?>("--chat-temperature", default, (o, v) => o with { ChatTemperature = v },
+            "Sampling temperature, from 0 to 2. By default none is sent, and Ollama then uses 1; 0.2 stays closer to the passages.",
+            result => ParseNumber(result, most: 2));
         Add<bool>("--plain", default, (o, v) => o with { Plain = v }, "Plain text without colors, as when output is piped.");
         Add<bool>("--allow-other-accounts", default, (o, v) => o with { AllowOtherAccounts = v },
             "Let every account on this computer use the page, MCP over HTTP and the local server.");
@@ -151,14 +156,14 @@ internal sealed record RagOptions
     /// <summary>Earlier releases created a folder named "~". A store in such a folder stays in use.</summary>
     private static string DataFolderOf(string path) => Directory.Exists(Path.Combine(path, "server")) ? path : UserPath.ExpandHome(path);
 
-    private static double? ParseThreshold(ArgumentResult result)
+    private static double? ParseNumber(ArgumentResult result, int most)
     {
         var text = result.Tokens[0].Value;
-        if (double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && value is >= 0 and <= 1)
+        if (double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && value >= 0 && value <= most)
         {
             return value;
         }
-        result.AddError($"--threshold must be a number from 0 to 1, like 0.4; found \"{text}\".");
+        result.AddError($"{result.Argument.Name} must be a number from 0 to {most}, like 0.4; found \"{text}\".");
         return null;
     }
 

@@ -231,6 +231,18 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         Assert.False(_mock.Requests.Single().Body.TryGetProperty("temperature", out _));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(0.2)]
+    public async Task Configured_temperature_is_sent(double temperature)
+    {
+        ReplyWithChat("Ten [1].");
+        var options = new RagOptions { DataFolder = "data", ChatTemperature = temperature };
+        using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny", options.ChatLimits);
+        await WriteAsync(writer);
+        Assert.Equal(temperature, _mock.Requests.Single().Body.GetProperty("temperature").GetDouble());
+    }
+
     [Fact]
     public async Task Endpoint_that_cannot_stream_is_asked_for_whole_answers()
     {

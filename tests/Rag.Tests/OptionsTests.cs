@@ -9,7 +9,7 @@ public sealed class OptionsTests
             "--ask", "Why?", "--documents", "a", "--documents", "b", "--remove", "c", "--address", "localhost:1", "--refit",
             "--passages", "20", "--threshold", "0.4",
             "--embeddings-url", "http://127.0.0.1:1/v1", "--embeddings-model", "e",
-            "--chat-url", "http://127.0.0.1:2/v1", "--chat-model", "c",
+            "--chat-url", "http://127.0.0.1:2/v1", "--chat-model", "c", "--chat-temperature", "1.5",
             "--collection", "k", "--no-page");
         Assert.NotNull(options);
         Assert.Equal(("Why?", "localhost:1", true, 20, 0.4, "e", "c", "k"), (
@@ -19,11 +19,14 @@ public sealed class OptionsTests
         Assert.Equal("http://127.0.0.1:1/v1", options.EmbeddingsUrl?.ToString());
         Assert.Equal("http://127.0.0.1:2/v1", options.ChatUrl?.ToString());
         Assert.Null(options.PagePort);
+        Assert.Equal(1.5, options.ChatLimits.Temperature);
     }
 
     [Theory]
     [InlineData("--threshold", "1.5")]
     [InlineData("--threshold", "0,4")]
+    [InlineData("--chat-temperature", "2.5")]
+    [InlineData("--chat-temperature", "0,2")]
     [InlineData("--chat-url", "localhost")]
     [InlineData("--embeddings-url", "ftp://127.0.0.1/")]
     [InlineData("--no-such-option", "1")]

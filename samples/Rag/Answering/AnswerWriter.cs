@@ -7,7 +7,7 @@ using MiniMilvus.Rag.Library;
 namespace MiniMilvus.Rag.Answering;
 
 /// <param name="Silence">How long the model may send nothing.</param>
-internal sealed record WriterLimits(int Chars, TimeSpan Silence, int ContextTokens = 4_096)
+internal sealed record WriterLimits(int Chars, TimeSpan Silence, int ContextTokens = 4_096, double? Temperature = null)
 {
     public static WriterLimits Default { get; } = new(4_000, ModelEndpoints.RequestTimeout);
 }
@@ -25,8 +25,8 @@ internal sealed class AnswerWriter(IChatClient client, string name, WriterLimits
     public int DocumentPassagesMax => Math.Min(900, ContextTokens / 50);
 
     public static AnswerWriter Connect(ModelEndpoints endpoints, Uri address, string model, WriterLimits limits) => new(
-        new LenientChatClient(endpoints.CreateChatClient(address, model, limits.Silence), model), $"{model} at {address}", limits,
-        TimeProvider.System);
+        new LenientChatClient(endpoints.CreateChatClient(address, model, limits.Silence), model, limits.Temperature),
+        $"{model} at {address}", limits, TimeProvider.System);
 
     /// <inheritdoc cref="ILibrary.WriteAsync"/>
     public async Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct)

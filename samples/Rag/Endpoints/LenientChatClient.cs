@@ -1,14 +1,19 @@
 using System.ClientModel;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using Microsoft.Extensions.AI;
 
 namespace MiniMilvus.Rag.Endpoints;
 
 /// <summary>Parses replies itself, because the OpenAI client skips an error within a stream and rejects unknown values.</summary>
-internal sealed class LenientChatClient(IChatClient inner, string model) : DelegatingChatClient(inner)
+/// <param name="temperature">Not sent if null, because some models reject any value but their own.</param>
+internal sealed class LenientChatClient(IChatClient inner, string model, double? temperature) : DelegatingChatClient(inner)
 {
+    private static readonly JsonSerializerOptions OmitNulls = new() { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+
     private volatile bool _cannotStream;
 
     public override async IAsyncEnumerable<ChatResponseUpdate> GetStreamingResponseAsync(IEnumerable<ChatMessage> messages,
@@ -32,7 +37,7 @@ internal sealed class LenientChatClient(IChatClient inner, string model) : Deleg
     private async Task<ClientResult> SendAsync(IEnumerable<ChatMessage> prompt, bool stream, CancellationToken ct)
     {
         var messages = prompt.Select(message => new { role = message.Role.Value, content = message.Text });
-        using var body = BinaryContent.Create(BinaryData.FromObjectAsJson(new { model, messages, stream }));
+        using var body = BinaryContent.Create(BinaryData.FromObjectAsJson(new { model, messages, stream, temperature }, OmitNulls));
         try
         {
             var result = await InnerClient.GetRequiredService<OpenAI.Chat.ChatClient>()
