@@ -23,18 +23,20 @@ internal sealed class MiniLm : IEmbeddingGenerator<string, Embedding<float>>
 
     public Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(
         IEnumerable<string> values, EmbeddingGenerationOptions? options = null, CancellationToken cancellationToken = default) =>
-        Task.Run(() => new GeneratedEmbeddings<Embedding<float>>(values.Select(Embed)), cancellationToken);
+        Task.Run(() => new GeneratedEmbeddings<Embedding<float>>(values.Select(text => Embed(text, cancellationToken))), cancellationToken);
 
     public object? GetService(Type serviceType, object? serviceKey = null) => null;
 
     public void Dispose() => _model.Dispose();
 
     // The model returns a vector per token. Their sum stands for the text; cosine similarity ignores its length.
-    private Embedding<float> Embed(string text)
+    private Embedding<float> Embed(string text, CancellationToken ct)
     {
+        ct.ThrowIfCancellationRequested();
         var ids = _tokenizer.EncodeToIds(text.ReplaceLineEndings(" "), maxTokenCount: 256, out _, out _);
         using var output = _model.Run([Input("input_ids", id => id), Input("attention_mask", _ => 1), Input("token_type_ids", _ => 0)]);
-        return new(output[0].AsEnumerable<float>().Chunk(Dimensions).Aggregate((a, b) => [.. a.Zip(b, (x, y) => x + y)]));
+        var sum = output[0].AsEnumerable<float>().Chunk(Dimensions).Aggregate((a, b) => [.. a.Zip(b, (x, y) => x + y)]);
+        return new(sum) { ModelId = "all-MiniLM-L6-v2" }; // The store records the id, and rejects vectors of another model.
 
         NamedOnnxValue Input(string name, Func<int, long> value) =>
             NamedOnnxValue.CreateFromTensor(name, new DenseTensor<long>(ids.Select(value).ToArray(), [1, ids.Count]));

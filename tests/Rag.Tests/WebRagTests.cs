@@ -1,0 +1,146 @@
+using System.Net.Http.Json;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using MiniMilvus.Launcher;
+
+namespace MiniMilvus.Rag.Tests;
+
+/// <summary>Runs the WebRag sample against a mock model. PackageTests publishes a copy and tests its page.</summary>
+public sealed class WebRagTests : IAsyncLifetime, IDisposable
+{
+    private static readonly TimeSpan s_limit = TimeSpan.FromMinutes(2);
+
+    private readonly MockEndpoint _mock = new();
+    private readonly DataFolder _folder = new();
+    private readonly HttpClient _http = new() { Timeout = s_limit };
+
+    public Task InitializeAsync() => _mock.StartAsync();
+
+    public async Task DisposeAsync() => await _mock.DisposeAsync();
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task Default_port_is_not_the_one_of_AirPlay()
+    {
+        await using var app = Launch([]);
+
+        // If the port is in use on this machine, the error names it too.
+        Assert.Contains(":5080", await app.WaitUntilReadyAsync(line => line.Contains("http://", StringComparison.Ordinal), s_limit));
+    }
+
+    [Theory]
+    [InlineData("", null)]
+    [InlineData("0.2", 0.2)]
+    public async Task Settings_reach_the_model(string setting, double? temperature)
+    {
+        await using var app = await StartAsync("--CHAT_API_KEY", "secret\n", "--CHAT_TEMPERATURE", setting);
+        Assert.Equal(("Ten.", ""), await AskAsync(Chunk("Ten.", "stop")));
+        var (target, authorization, body) = _mock.Requests.Single();
+        Assert.Equal(("/v1/chat/completions", "Bearer secret", "tiny"), (target, authorization, body.GetProperty("model").GetString()));
+        Assert.Equal(temperature, body.TryGetProperty("temperature", out var sent) ? sent.GetDouble() : null);
+    }
+
+    [Fact]
+    public async Task Reasoning_is_omitted_wherever_its_tags_are_split()
+    {
+        await using var app = await StartAsync();
+        foreach (var size in new[] { 1, 5, 100 })
+        {
+            Assert.Equal(("Ten [1].", ""), await AskAsync(Pieces("\n<think>Nine?\nNo.</think>\n\nTen [1].", size)));
+            Assert.Equal(("<th> is not <think>.", ""), await AskAsync(Pieces("<th> is not <think>.", size)));
+        }
+
+        Assert.Equal(("", "The model did not finish its answer."), await AskAsync(Chunk("<think>Nine?", "length")));
+
+        static string Pieces(string text, int size) => string.Concat(text.Chunk(size).Select(c => Chunk(new(c), null))) + Chunk("", "stop");
+    }
+
+    [Fact]
+    public async Task Empty_finish_reason_is_accepted_and_an_error_in_the_stream_is_shown()
+    {
+        const string Quoted = """It logs {"error":"full","finish_reason":""}""";
+        await using var app = await StartAsync();
+        Assert.Equal((Quoted + ".", ""), await AskAsync(Chunk(Quoted, "") + Chunk(".", "stop")));
+        Assert.Contains("out of memory", (await AskAsync(Chunk("Ten", "") + "data: {\"error\":\"out of memory\"}\n\n")).Notice);
+    }
+
+    [Fact]
+    public async Task Large_upload_blocks_no_other_request_and_stops_when_its_client_disconnects()
+    {
+        await using var app = await StartAsync("--Logging:LogLevel:Microsoft.AspNetCore.Hosting.Diagnostics", "Information");
+        using var disconnect = new CancellationTokenSource();
+        var paragraph = string.Concat(Enumerable.Repeat("The depot stores 107 crates of rope, and 12 of nails. ", 8)) + "\n\n";
+        var embedding = app.Process.TotalProcessorTime + TimeSpan.FromSeconds(8); // Far more than reading the file takes.
+        var large = PutAsync("large.txt", string.Concat(Enumerable.Repeat(paragraph, 5_000)), disconnect.Token);
+        while (app.Process.TotalProcessorTime < embedding && !large.IsCompleted)
+        {
+            await Task.Delay(100);
+        }
+
+        await PutAsync("small.txt", "Foxes hunt at dusk.");
+        (await _http.DeleteAsync("documents?name=heater.txt")).EnsureSuccessStatusCode();
+        Assert.Equal("""["small.txt"]""", await _http.GetStringAsync("documents"));
+
+        await disconnect.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => large);
+        await app.WaitUntilReadyAsync(line => line.Contains("large.txt - 499", StringComparison.Ordinal), s_limit);
+        Assert.Equal("""["small.txt"]""", await _http.GetStringAsync("documents"));
+    }
+
+    [Fact]
+    public async Task Canceled_batch_embeds_no_further_text()
+    {
+        using var model = new MiniLm();
+        using var cancel = new CancellationTokenSource();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => model.GenerateAsync(Texts(), null, cancel.Token));
+
+        IEnumerable<string> Texts()
+        {
+            yield return "first";
+            cancel.Cancel();
+            yield return "second";
+            Assert.Fail("The batch continued.");
+        }
+    }
+
+    private static string Chunk(string content, string? finish) =>
+        $"data: {JsonSerializer.Serialize(new { choices = new[] { new { delta = new { content }, finish_reason = finish } } })}\n\n";
+
+    private BackgroundProcess Launch(string[] settings)
+    {
+        var output = Path.GetRelativePath(Path.Combine(Tools.Root, "tests/Rag.Tests"), AppContext.BaseDirectory);
+        var program = Path.Combine(Tools.Root, "samples/WebRag", output, "MiniMilvus.WebRag.dll");
+        var start = Tools.StartInfo("dotnet", [program, "--DATA_FOLDER", _folder.Path, .. settings]);
+        start.Environment.Remove("ASPNETCORE_URLS");
+        start.Environment.Remove("ASPNETCORE_HTTP_PORTS"); // Set in the .NET container images.
+        return new("WebRag", start);
+    }
+
+    private async Task<BackgroundProcess> StartAsync(params string[] settings)
+    {
+        var app = Launch(["--urls", "http://127.0.0.1:0", "--CHAT_URL", $"{_mock.Address}", "--CHAT_MODEL", "tiny", .. settings]);
+        var ready = await app.WaitUntilReadyAsync(line => line.Contains("listening on", StringComparison.Ordinal), s_limit);
+        _http.BaseAddress = new(ready.Split(' ')[^1]);
+        await PutAsync("heater.txt", "Hold the knob for ten seconds.");
+        return app;
+    }
+
+    private async Task PutAsync(string name, string text, CancellationToken ct = default)
+    {
+        using var content = new StringContent(text);
+        (await _http.PutAsync($"documents?name={name}", content, ct)).EnsureSuccessStatusCode();
+    }
+
+    private async Task<(string Text, string Notice)> AskAsync(string reply)
+    {
+        _mock.Reply(200, reply);
+        using var response = await _http.PostAsJsonAsync("ask", new { text = "How long?" });
+        var lines = (await response.Content.ReadAsStringAsync()).TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
+        return (string.Concat(lines.Select(line => line["text"])), string.Concat(lines.Select(line => line["notice"])));
+    }
+}
