@@ -311,6 +311,29 @@ public sealed class BackupTests
         Assert.Equal(1 + (2 * 6), await store.ListAsync("", default).CountAsync());
     }
 
+    /// <summary>The third look finds one active log segment, which the backup must read from its middle.</summary>
+    [Fact]
+    public async Task Backup_restarts_if_all_of_its_log_is_collected()
+    {
+        await using var world = await LoggedWorld.StartAsync();
+        var segment = await world.BeginSegmentAsync();
+        await world.PutCheckpointAsync();
+        await world.InsertAsync(segment, 1, 2);
+        world.AfterLook = async look =>
+        {
+            if (look == 3)
+            {
+                await world.FlushAsync(segment);
+                await world.RollAsync();
+                await world.TruncateAsync(await world.PutCheckpointAsync());
+                await world.CollectFirstLogSegmentAsync();
+            }
+        };
+        var store = new MemoryObjectStore();
+        await world.BackUpAsync(store, new BackupPoint.Latest());
+        Assert.Equal([1, 2], (await LoggedWorld.RestoredAsync(store)).Select(r => r.Key).Order());
+    }
+
     /// <summary>The second look reads the backup's catalog, so a row with a later field is after its tick.</summary>
     [Theory]
     [InlineData(1, true)]

@@ -316,6 +316,13 @@ internal sealed class LoggedWorld : IAsyncDisposable
 
     public ulong Tick => _tick;
 
+    public async Task CollectFirstLogSegmentAsync()
+    {
+        DeleteLog();
+        var record = (await _meta.RangeAsync("", Never)).Entries.First(e => e.Value.Span.IndexOf("lastEntry"u8) >= 0);
+        await _meta.TransactAsync([], [new MetaOperation.Delete(record.Key)], Never);
+    }
+
     /// <summary>As the collector of truncated segments does.</summary>
     public void DeleteLog()
     {

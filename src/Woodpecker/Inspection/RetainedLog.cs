@@ -47,6 +47,11 @@ internal static class RetainedLog
                 }
             }
         }
+
+        if (log.Segments.Count == 0 && from < log.TruncatedUntil)
+        {
+            yield return new(StretchKind.Unneeded, from, 1, []);
+        }
     }
 
     /// <summary>
@@ -89,7 +94,8 @@ internal static class RetainedLog
 
                     if (now is null || now.End <= log.TruncatedUntil)
                     {
-                        yield return new(StretchKind.Unneeded, next, (now?.End ?? end)?.Entry - next.Entry ?? 1, []);
+                        end = now?.End ?? end;
+                        yield return new(StretchKind.Unneeded, next, end?.Entry - next.Entry ?? 1, []) { IsOpenEnded = end is null };
                         yield break;
                     }
                 }
