@@ -16,11 +16,11 @@ internal static partial class WrittenText
         return ReasoningStart().IsMatch(text) ? "" : string.Concat(text.Where(c => c is '\n' or '\t' || !char.IsControl(c))).Trim();
     }
 
-    /// <summary>An answer that cites a passage is no refusal, even if it admits a gap.</summary>
-    public static bool IsRefusal(string text) => !Citation().IsMatch(text) && Refusal().IsMatch(Normalized(text));
+    /// <summary>Whether the text is the exact reply that the prompt asks for if the passages hold no answer.</summary>
+    public static bool IsRefusal(string text) => Normalized(text) == Unknown;
 
-    /// <summary>Whether further output may turn the text into the refusal that the prompt asks for.</summary>
-    public static bool MayBeRefusal(string text) => Unknown.StartsWith(Normalized(text), StringComparison.Ordinal) || IsRefusal(text);
+    /// <summary>Whether further output may turn the text into that reply.</summary>
+    public static bool MayBeRefusal(string text) => Unknown.StartsWith(Normalized(text), StringComparison.Ordinal);
 
     public static IEnumerable<int> CitationsIn(string text) => Citation().Matches(text).SelectMany(citation => citation.Groups[1].Captures)
         .Select(number => int.Parse(number.ValueSpan, CultureInfo.InvariantCulture));
@@ -30,7 +30,7 @@ internal static partial class WrittenText
     public static string Cut(string text, int charsMax) =>
         text.Length <= charsMax ? text : text[..(char.IsHighSurrogate(text[charsMax - 1]) ? charsMax - 1 : charsMax)];
 
-    private static string Normalized(string text) => text.ToLowerInvariant().Replace('’', '\'').TrimStart('*', '_', '"', '“', ' ');
+    private static string Normalized(string text) => text.ToLowerInvariant().Replace('’', '\'').Trim('*', '_', '"', '“', '”', '.', ' ');
 
     [GeneratedRegex(@"</(think|thinking|reasoning)>", RegexOptions.RightToLeft)]
     private static partial Regex ReasoningEnd();
@@ -41,10 +41,4 @@ internal static partial class WrittenText
 
     [GeneratedRegex(@" ?\[(?:([0-9]{1,3})(?:, ?|(?=\])))+\]")]
     private static partial Regex Citation();
-
-    [GeneratedRegex(
-        @"^[^.]{0,60}?(\bi (don't|do not) know|\bi (can't|cannot|couldn't|could not) (answer|find|help|assist)"
-        + @"|\b(passages|context|documents) (\w+ )?(don't|doesn't|do not|does not) (contain|hold|say|mention|provide|include|specify)"
-        + @"|\bich weiß (es |das )?nicht|\bweiß ich nicht|\bno (lo )?sé\b|\bje ne sais pas|我不知道)")]
-    private static partial Regex Refusal();
 }

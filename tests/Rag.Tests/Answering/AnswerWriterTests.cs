@@ -15,7 +15,9 @@ public sealed class AnswerWriterTests
     [InlineData("<th|ink>Is it ten?|</thi|nk>\n|Ten [1].", "Ten [1].")]
     [InlineData("Is it ten?|</think>|Ten [1].", "Is it ten?||Ten [1].")]
     [InlineData("\u001b[2JTen\u0007 [1].", "[2JTen [1].")]
-    [InlineData("I don't know| the day|, but it is at ten [1].", "I don't know the day, but it is at ten [1].")]
+    [InlineData("I don't know| the day|, but it is at ten.", "I don't know the day|I don't know the day, but it is at ten.")]
+    [InlineData("The passages do not mention a day,| only ten.",
+        "The passages do not mention a day,|The passages do not mention a day, only ten.")]
     public async Task Text_is_shown_as_it_arrives_without_reasoning_or_control_characters(string pieces, string shown)
     {
         var answer = await WriteAsync(new(pieces.Split('|')));
@@ -26,8 +28,6 @@ public sealed class AnswerWriterTests
     [Theory]
     [InlineData("I| don't| know.")]
     [InlineData("<think>No.</think>|**I don’t know.**")]
-    [InlineData("The provided passages do not mention a price.")]
-    [InlineData("Ich weiß es nicht.")]
     public async Task Refusal_is_not_an_answer(string pieces)
     {
         var answer = await WriteAsync(new(pieces.Split('|')));
