@@ -91,9 +91,11 @@ internal sealed class FakeLibrary : ILibrary
 
     public Task RefreshAsync(string source, IProgress<IndexingProgress>? progress, CancellationToken ct) => Task.CompletedTask;
 
-    public Task RemoveAsync(string source, CancellationToken ct)
+    public Task RemoveAsync(string source, string? path, CancellationToken ct)
     {
-        Set(_sources.RemoveAll(s => s.Id == source));
+        Set(path is null
+            ? _sources.RemoveAll(s => s.Id == source)
+            : [.. _sources.Select(s => s.Id == source ? s with { Files = s.Files.RemoveAll(f => f.Path == path) } : s)]);
         return Task.CompletedTask;
     }
 

@@ -169,11 +169,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
         async Task<SourceDescription> CopyAsync()
         {
-            var added = new List<DocumentId>();
-            foreach (var file in files)
-            {
-                added.Add(new(DroppedFolder.Id, await _dropped.AddAsync(file, ct)));
-            }
+            var added = (await _dropped.AddAsync(files, ct)).ConvertAll(path => new DocumentId(DroppedFolder.Id, path));
             var subject = added is [var only] ? FollowUp.NameOf(only) : "";
             _lastDrop = new(subject, [], []) { Documents = [.. added.Take(Conversation.DocumentsMax)], Drop = Guid.NewGuid() };
             return _sources.Find(DroppedFolder.Id) ?? new(DroppedFolder.Id, DroppedFolder.Name, null, true, _sources.NextNumber, []);
@@ -191,10 +187,25 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         }
     }
 
-    public async Task RemoveAsync(string source, CancellationToken ct)
+    public Task RemoveAsync(string source, CancellationToken ct) => RemoveAsync(source, path: null, ct);
+
+    public async Task RemoveAsync(string source, string? path, CancellationToken ct)
     {
         using var _ = await _changing.EnterAsync(ct);
         Require(source);
+        if (path is not null)
+        {
+            if (source != DroppedFolder.Id || _sources.FilesOf(source)![path] is { Hash: null, Problem: null })
+            {
+                throw MiniMilvusException.Invalid($"There is no dropped file {path}.");
+            }
+            _dropped.Remove(path);
+            await RefreshAsync(source, null, ct);
+            if (_dropped.Files().Count > 0)
+            {
+                return;
+            }
+        }
         if (source == ProjectDocumentation.Id)
         {
             throw MiniMilvusException.Invalid("The project's documentation is built in and cannot be removed: untick it instead.");

@@ -1,8 +1,6 @@
-using MiniMilvus.Rag.Reading;
-
 namespace MiniMilvus.Rag.Library;
 
-/// <summary>Copies of the files that were dropped on the page; their own places are not known to a page.</summary>
+/// <summary>Copies of the files that were dropped on the page. A browser does not reveal their original paths.</summary>
 internal sealed class DroppedFolder(string root)
 {
     public const string Id = "dropped";
@@ -10,30 +8,45 @@ internal sealed class DroppedFolder(string root)
 
     public IReadOnlyList<FoundFile> Files() => Directory.Exists(root) ? FolderScan.Find(root) : [];
 
-    /// <summary>
-    /// Keeps a copy. A file of the same name is replaced when it looks like an earlier state of this one, else both stay.
-    /// </summary>
-    /// <returns>The path of the copy within the source.</returns>
-    public async Task<string> AddAsync(DroppedFile file, CancellationToken ct)
+    /// <summary>Copies the files of one drop. Each replaces an earlier file of the same name.</summary>
+    /// <returns>The paths of the copies within the source.</returns>
+    public async Task<List<string>> AddAsync(IReadOnlyList<DroppedFile> files, CancellationToken ct)
     {
-        using var content = new MemoryStream();
-        await using (var stream = file.Open())
+        // Some file systems ignore case.
+        var (paths, taken) = (new List<string>(), new HashSet<string>(StringComparer.OrdinalIgnoreCase));
+        foreach (var file in files)
         {
-            await stream.CopyToAsync(content, ct);
+            var (name, unique) = (SafeName(file.Name), SafeName(file.Name));
+            for (var number = 2; !taken.Add(unique); number++)
+            {
+                // Not "name (2)": browsers name downloads that way, so it could replace an unrelated file.
+                unique = $"{Path.ChangeExtension(name, null)}~{number}{Path.GetExtension(name)}";
+            }
+            var path = Path.Combine(root, unique);
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            // A rename is atomic, so a crash leaves the old file or the new one.
+            await using (Stream content = file.Open(), copy = File.Create(path + "~"))
+            {
+                await content.CopyToAsync(copy, ct);
+            }
+            File.Move(path + "~", path, overwrite: true);
+            paths.Add(unique.Replace('\\', '/'));
         }
-        var path = Path.Combine(root, SafeName(file.Name));
-        var bytes = content.ToArray();
-        for (var number = 2; File.Exists(path) && !IsSameFile(path, await File.ReadAllBytesAsync(path, ct), bytes); number++)
+        return paths;
+    }
+
+    /// <summary>Deletes a listed file or skipped folder. Any other path is ignored.</summary>
+    public void Remove(string path)
+    {
+        var full = Files().FirstOrDefault(file => file.Path == path)?.FullPath;
+        if (Directory.Exists(full))
         {
-            var name = SafeName(file.Name);
-            path = Path.Combine(root, $"{Path.ChangeExtension(name, null)} ({number}){Path.GetExtension(name)}");
+            Directory.Delete(full, recursive: true);
         }
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        // Beside it first: a crash leaves the old file or the new one.
-        var temporary = path + "~";
-        await File.WriteAllBytesAsync(temporary, bytes, ct);
-        File.Move(temporary, path, overwrite: true);
-        return Path.GetRelativePath(root, path).Replace('\\', '/');
+        else if (full is not null)
+        {
+            File.Delete(full);
+        }
     }
 
     public void Clear()
@@ -54,43 +67,5 @@ internal sealed class DroppedFolder(string root)
             .Select(p => string.Concat(p.Select(c => Path.GetInvalidFileNameChars().Contains(c) || c == ':' ? '_' : c)).TrimStart('.'))
             .Where(p => p.Length > 0).ToArray();
         return parts.Length == 0 ? "unnamed.txt" : Path.Combine(parts);
-    }
-
-    /// <summary>An edited file shares most of its words with its earlier state; another one of the same name does not.</summary>
-    private static bool IsSameFile(string name, byte[] before, byte[] after)
-    {
-        const double sharedMin = 0.5;
-        const double keptMin = 0.8;
-        const int wordsMin = 20;
-        if (before.AsSpan().SequenceEqual(after))
-        {
-            return true;
-        }
-        if (Words(name, before) is not { } old)
-        {
-            return true; // nothing is lost with a file that cannot be read
-        }
-        if (Words(name, after) is not { } now)
-        {
-            return false;
-        }
-        var shared = old.Intersect(now).Count();
-        // A diary keeps what it has and grows; a few words are found in many a text.
-        return shared >= sharedMin * old.Union(now).Count() || (old.Count >= wordsMin && shared >= keptMin * old.Count);
-    }
-
-    /// <returns>Null for a file that cannot be read.</returns>
-    private static HashSet<string>? Words(string name, byte[] bytes)
-    {
-        try
-        {
-            var document = DocumentReader.Read(name, bytes);
-            var text = document.Blocks.IsEmpty ? document.Text : document.CleanText;
-            return [.. text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)];
-        }
-        catch (UnreadableFileException)
-        {
-            return null;
-        }
     }
 }

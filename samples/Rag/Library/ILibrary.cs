@@ -23,7 +23,7 @@ internal interface ILibrary
     /// <inheritdoc cref="Answerer.ModelCommand"/>
     string? ModelCommand { get; }
 
-    /// <summary>The latest changes to watched files, oldest first.</summary>
+    /// <summary>The latest changes to watched and dropped files, oldest first.</summary>
     ImmutableArray<FileUpdate> Updates { get; }
 
     /// <summary>
@@ -32,7 +32,7 @@ internal interface ILibrary
     /// </summary>
     Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct);
 
-    /// <summary>Takes files that have no place on this disk (dropped on the page): copies of them are kept in the data folder.</summary>
+    /// <summary>Copies dropped files to the data folder and indexes them. Each replaces an earlier file of the same name.</summary>
     Task<Source> AddFilesAsync(IReadOnlyList<DroppedFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct);
 
     /// <summary>Whether questions are asked of a source. Its passages stay stored either way.</summary>
@@ -41,8 +41,9 @@ internal interface ILibrary
     /// <summary>Synchronizes a source with its files. Returns when they are searchable by keyword; their vectors follow.</summary>
     Task RefreshAsync(string source, IProgress<IndexingProgress>? progress, CancellationToken ct);
 
-    /// <summary>Forgets a source and its passages; files of the user stay where they are.</summary>
-    Task RemoveAsync(string source, CancellationToken ct);
+    /// <summary>Removes a source and its passages. The user's own files are not deleted.</summary>
+    /// <param name="path">One dropped file, or null for the whole source.</param>
+    Task RemoveAsync(string source, string? path, CancellationToken ct);
 
     /// <summary>Answers from the ticked sources and from typed sentences.</summary>
     Task<Answer> AskAsync(string question, CancellationToken ct);
@@ -84,7 +85,7 @@ internal readonly record struct IndexingStatus(bool IsComplete, int PendingFiles
         VectorProblem ?? other.VectorProblem);
 }
 
-/// <summary>A change to a watched file, with the duration of each stage. A removed file has no passages.</summary>
+/// <summary>A change to a watched or dropped file, with the duration of each stage. A removed file has no passages.</summary>
 /// <param name="Embedded">The passages that needed a new vector.</param>
 /// <param name="Embed">The last stage: from searchable until the vectors are stored. Zero while they are pending.</param>
 internal sealed record FileUpdate(

@@ -257,7 +257,8 @@ internal sealed class Indexer(
             batch.ForEach(b => Record(run, b.Change.File));
             run.HasWritten = true;
             report(versions[^1].Path, versions.Sum(v => v.Passages.Count));
-            foreach (var (file, version) in run.Warn is null ? [] : edits)
+            // The initial load of a folder is not an update.
+            foreach (var (file, version) in run.Warn is null && run.Source != DroppedFolder.Id ? [] : edits)
             {
                 Updates.Add(new FileUpdate(
                     Number: 0, run.Source, version.Path, version.Passages.Count,

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace MiniMilvus.Rag.Library;
 
-/// <summary>The latest changes to watched files. They are kept per source, so that a busy folder does not displace the others.</summary>
+/// <summary>The latest changes to files. They are kept per source, so that a busy folder does not displace the others.</summary>
 internal sealed class UpdateLog
 {
     private const int Kept = 20;

@@ -16,7 +16,7 @@ internal static class LibraryEndpoints
 
     private sealed record Tick(string Source, bool IsTicked);
 
-    private sealed record Removal(string Source);
+    private sealed record Removal(string Source, string? Path = null);
 
     public static void Map(IEndpointRouteBuilder app, ILibrary library, RestartRetry restarts, IndexingJobs jobs)
     {
@@ -45,8 +45,8 @@ internal static class LibraryEndpoints
             }
         });
         app.MapPost("/api/remove", (Removal removal) => jobs.Start(
-            NameOf(removal.Source),
-            (_, ct) => restarts.RunAsync(again => library.RemoveAsync(removal.Source, again), ct),
+            removal.Path ?? NameOf(removal.Source),
+            (_, ct) => restarts.RunAsync(again => library.RemoveAsync(removal.Source, removal.Path, again), ct),
             doing: "Removing"));
         app.MapPost("/api/folders", (Folder folder) =>
         {

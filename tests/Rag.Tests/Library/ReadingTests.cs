@@ -99,34 +99,6 @@ public sealed class ReadingTests(LibraryServer server) : IClassFixture<LibrarySe
     }
 
     [Fact]
-    public async Task A_dropped_file_that_cannot_be_read_leaves_the_readable_one_of_its_name()
-    {
-        using var library = await server.OpenAsync(_alias);
-        byte[] noise = [.. Enumerable.Range(0, 999).Select(i => (byte)(i * 37))];
-        foreach (var content in (byte[][])[[.. "The tide turns at six."u8], [], noise])
-        {
-            await library.AddFilesAsync([new DroppedFile("tides.txt", () => new MemoryStream(content))], null, default);
-        }
-        Assert.Equal([("tides (2).txt", 0), ("tides.txt", 1)], library.Sources[0].Files.Select(f => (f.Path, f.Passages)));
-        Assert.Equal("The tide turns at six.", (await library.OpenAsync(DroppedFolder.Id, "tides.txt", default))?.Text);
-    }
-
-    [Fact]
-    public async Task A_diary_that_grew_replaces_its_earlier_state_and_another_text_does_not()
-    {
-        using var library = await server.OpenAsync(_alias);
-        var old = string.Join(' ', Enumerable.Range(1, 30).Select(i => $"word{i}"));
-        await Drop(old);
-        await Drop(old + string.Concat(Enumerable.Range(31, 90).Select(i => $" word{i}")));
-        Assert.Equal(["diary.txt"], library.Sources[0].Files.Select(f => f.Path));
-        await Drop("Something else.");
-        Assert.Equal(["diary (2).txt", "diary.txt"], library.Sources[0].Files.Select(f => f.Path));
-
-        Task Drop(string text) => library.AddFilesAsync(
-            [new DroppedFile("diary.txt", () => new MemoryStream(System.Text.Encoding.UTF8.GetBytes(text)))], null, default);
-    }
-
-    [Fact]
     public async Task Files_that_wait_for_their_turn_stay_when_many_more_are_dropped()
     {
         using var incoming = new IncomingFiles(server.FolderOf(_alias), new PageLimits());

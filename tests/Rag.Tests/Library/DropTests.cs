@@ -1,0 +1,81 @@
+using System.Text;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Tests.Support;
+
+namespace MiniMilvus.Rag.Tests.Library;
+
+public sealed class DropTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
+{
+    private readonly string _alias = server.NewAlias();
+    private readonly ScriptedChat _model = new(["It is so [1]."]);
+    private DocumentLibrary _library = null!;
+
+    private IEnumerable<string> Paths => _library.Sources.SelectMany(source => source.Files).Select(file => file.Path);
+
+    public async Task InitializeAsync() => _library = await server.OpenAsync(_alias, writer: _model.AsWriter(), threshold: null);
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    public void Dispose()
+    {
+        _library.Dispose();
+        _model.Dispose();
+    }
+
+    [Theory, InlineData("The wifi password is maple77."), InlineData("Something else entirely."), InlineData("")]
+    public async Task Name_that_is_dropped_again_replaces_its_file_and_is_reported_as_an_update(string text)
+    {
+        await DropAsync(("wifi.txt", "The wifi password is tulip42."));
+        await DropAsync(("wifi.txt", text));
+        Assert.Equal(["wifi.txt"], Paths);
+        Assert.Equal(text, await TextAsync("wifi.txt") ?? "");
+        Assert.Equal([("wifi.txt", 1), ("wifi.txt", text == "" ? 0 : 1)], _library.Updates.Select(u => (u.Path, u.Passages)));
+    }
+
+    [Fact]
+    public async Task Files_of_one_name_in_a_single_drop_are_all_kept()
+    {
+        await DropAsync(("bill (2).txt", "The bill for January."));
+        string[] texts = ["The bill for March.", "The bill for April.", "The bill for May."];
+        for (var i = 0; i < 2; i++)
+        {
+            await DropAsync(("bill.txt", texts[0]), ("bill.txt", texts[1]), ("Bill.txt", texts[2]));
+        }
+        Assert.Equal(["Bill~3.txt", "bill (2).txt", "bill.txt", "bill~2.txt"], Paths);
+        Assert.Equal([texts[2], "The bill for January.", texts[0], texts[1]], (await Task.WhenAll(Paths.Select(TextAsync))).AsEnumerable());
+    }
+
+    [Fact]
+    public async Task Each_file_can_be_removed_and_the_last_one_removes_the_source()
+    {
+        await DropAsync(("a.txt", "A parrot."), ("b/b.txt", "A wombat."), ("c.jpg", "x"), ("obj/d.txt", "A walrus."));
+        await _library.RemoveAsync(DroppedFolder.Id, "b/b.txt", default);
+        Assert.Equal(("b/b.txt", 0), (_library.Updates[^1].Path, _library.Updates[^1].Passages));
+        Assert.Null(await TextAsync("b/b.txt"));
+        await _library.RemoveAsync(DroppedFolder.Id, "c.jpg", default);
+        await _library.RemoveAsync(DroppedFolder.Id, "obj/", default);
+        await _library.RefreshAsync(null, default);
+        Assert.Equal(["a.txt"], Paths);
+        await _library.RemoveAsync(DroppedFolder.Id, "a.txt", default);
+        Assert.Empty(_library.Sources);
+    }
+
+    [Fact]
+    public async Task Only_a_dropped_file_can_be_removed()
+    {
+        var own = await _library.AddFolderAsync(server.Write(_alias, ("own/a.txt", "A parrot.")), null, default);
+        await DropAsync(("a.txt", "A wombat."));
+        foreach (var (source, path) in new[] { (own.Id, "a.txt"), (DroppedFolder.Id, "../own/a.txt"), (DroppedFolder.Id, "") })
+        {
+            await Assert.ThrowsAsync<MiniMilvusException>(() => _library.RemoveAsync(source, path, default));
+        }
+        await _library.RefreshAsync(null, default);
+        Assert.Equal(["a.txt", "a.txt"], Paths);
+    }
+
+    private async Task<string?> TextAsync(string path) => (await _library.OpenAsync(DroppedFolder.Id, path, default))?.Text;
+
+    private Task<Source> DropAsync(params (string Name, string Text)[] files) => _library.AddFilesAsync(
+        [.. files.Select(file => new DroppedFile(file.Name, () => new MemoryStream(Encoding.UTF8.GetBytes(file.Text))))], null, default);
+}
