@@ -24,6 +24,9 @@ public sealed class LogTests(Browser browser)
     public Task Folded_log_leaves_its_space_to_the_chat_and_stays_folded_after_a_reload() => browser.RunAsync(async world =>
     {
         var (fold, tape, chat) = (world.Page.Locator("#log-fold"), world.Page.Locator("#tape"), world.Page.Locator("#talk"));
+        await world.Page.SetViewportSizeAsync(1920, 1000);
+        await world.Page.ReloadAsync();
+        await world.WaitUntilLoadedAsync();
         var before = (await chat.BoundingBoxAsync())!.Height;
         await fold.ClickAsync();
         await Expect(tape).ToBeHiddenAsync();

@@ -17,8 +17,26 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".skipped")).ToHaveTextAsync("2 files skipped, 2 with errors");
         // By keyboard, because the list moves when the finished job above it disappears.
         await world.Page.Locator(".skipped summary").PressAsync("Enter");
-        await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (2)logo.png, photo.png"]);
+        await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (2)logo.pngphoto.png"]);
+        await world.Page.GetByLabel("Remove logo.png").ClickAsync();
+        await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (1)photo.png"]);
     });
+
+    [ChromiumFact]
+    public Task Drop_reports_replaced_and_repeated_names() => browser.RunAsync(
+        async world =>
+        {
+            await world.DropAsync(("a.txt", "Two"), ("b.txt", "One"), ("own.txt", "One"));
+            await Expect(world.Page.Locator("#notices span")).ToHaveTextAsync(["Replaced the earlier a.txt."]);
+            await world.DropAsync(("c.txt", "One"), ("c.txt", "Two"));
+            await Expect(world.Page.Locator("#notices span"))
+                .ToHaveTextAsync(["Several files are named c.txt. All are kept, with numbers."]);
+        },
+        world =>
+        {
+            world.Library.Add("m", "manuals", "/manuals", ("own.txt", "One"));
+            world.Library.Add("dropped", "Dropped files", null, ("a.txt", "One"));
+        });
 
     [ChromiumFact]
     public Task Hundreds_of_dropped_files_all_arrive() => browser.RunAsync(async world =>
@@ -43,10 +61,12 @@ public sealed class SourceTests(Browser browser)
     [ChromiumFact]
     public Task The_buttons_open_the_dialogs_and_chosen_files_are_read() => browser.RunAsync(async world =>
     {
+        await world.Page.RunAndWaitForFileChooserAsync(() => world.Page.GetByText("Add your files").ClickAsync());
         var chooser = await world.Page.RunAndWaitForFileChooserAsync(() => world.Page.GetByText("Choose files").ClickAsync());
         Assert.True(chooser.IsMultiple);
         await chooser.SetFilesAsync(new FilePayload { Name = "a.txt", MimeType = "text/plain", Buffer = "One sentence"u8.ToArray() });
         await Expect(world.Page.Locator(".files li")).ToHaveTextAsync("a.txt1");
+        await Expect(world.Page.Locator("#notices")).ToBeEmptyAsync();
         var exact = new PageGetByTextOptions { Exact = true };
         await world.Page.RunAndWaitForFileChooserAsync(() => world.Page.GetByText("or a folder", exact).ClickAsync());
     });

@@ -197,6 +197,27 @@ public sealed class TalkTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
+    [ChromiumFact]
+    public Task On_small_screens_the_question_and_the_examples_come_before_the_files_and_the_log() => browser.RunAsync(
+        async world =>
+        {
+            var (page, whole) = (world.Page, new LocatorAssertionsToBeInViewportOptions { Ratio = 1 });
+            foreach (var (width, height) in new[] { (1366, 768), (390, 664) })
+            {
+                await page.SetViewportSizeAsync(width, height);
+                await page.ReloadAsync();
+                await world.WaitUntilLoadedAsync();
+                await Expect(page.Locator("#examples button").Last).ToBeInViewportAsync(whole);
+                await Expect(page.Locator("#question")).ToBeInViewportAsync(whole);
+                await Expect(page.Locator("#tape")).ToBeHiddenAsync();
+            }
+            await world.AskAndWaitAsync("About the group");
+            await Expect(page.Locator(".quote")).ToBeInViewportAsync(whole);
+            await Expect(page.Locator("#examples button").First).ToBeInViewportAsync();
+            Assert.True((await page.Locator("#ask").BoundingBoxAsync())!.Y < (await page.Locator("#sources").BoundingBoxAsync())!.Y);
+        },
+        world => world.Library.Add("documentation", "MiniMilvus", null, ("manual.md", PageWorld.Manual)));
+
     private static async Task CountOpenedDocumentsAsync(IPage page) => await page.EvaluateAsync(
         """
         () => {

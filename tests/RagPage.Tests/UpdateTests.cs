@@ -43,4 +43,18 @@ public sealed class UpdateTests(Browser browser)
             await Expect(page.Locator("#document")).ToContainTextAsync("Never use milk");
         },
         world => world.Library.Add("m", "m", null, ("manual.md", "Rinse the filter weekly\nUse soft water")));
+
+    [ChromiumFact]
+    public Task Answer_from_the_manual_stays_when_a_drop_deselects_the_manual() => browser.RunAsync(
+        async world =>
+        {
+            await world.AskAndWaitAsync("water?");
+            await world.AskAndWaitAsync("filter?");
+            await world.Library.TickAsync("documentation", false, default);
+            world.Library.Save("dropped", "a.md", "Use soft water");
+            // Answers are refreshed newest first, so the second has had its turn.
+            await Expect(world.Page.Locator(".updated del").First).ToHaveTextAsync("I don’t know.");
+            await Expect(world.Page.Locator(".quote p")).ToHaveTextAsync(["Use soft water", "Rinse the filter weekly"]);
+        },
+        world => world.Library.Add("documentation", "MiniMilvus", null, ("manual.md", "Rinse the filter weekly")));
 }

@@ -41,6 +41,7 @@ public sealed partial class WholeSampleTests(Browser browser)
 
     private static async Task TryItAsync(IPage page)
     {
+        await page.ClickAsync("#log-fold");
         // The server records the paths of entries and searches only while the page is connected to its event stream.
         await Expect(page.Locator("#tape .cell").First).ToBeAttachedAsync();
         await PageWorld.DropAsync(page, ("boat.md", $"# The boat\nIt lies at pier 4.\n\n{Sentence}\n\nIt is painted in spring."));
@@ -74,6 +75,18 @@ public sealed partial class WholeSampleTests(Browser browser)
         await Expect(page.Locator(".crash dd.good")).ToHaveTextAsync($"{passages}");
         await Expect(page.Locator("#kill")).Not.ToHaveTextAsync(process);
         await Expect(page.Locator("#kill")).ToBeEnabledAsync();
+
+        await PageWorld.DropAsync(page, ("boat.md", "The key of the boat house is under the mat."));
+        await Expect(page.Locator("#notices")).ToContainTextAsync("Replaced the earlier boat.md.");
+        await Expect(page.Locator("#update")).ToContainTextAsync("boat.md saved");
+        await Expect(page.Locator(".quote p").First).ToContainTextAsync("under the mat");
+        await Expect(page.GetByLabel("Remove garden.md")).ToHaveCountAsync(0);
+        // The browser would log the request for a removed document as an error, so another one is opened.
+        await Expect(page.Locator("#document mark").First).ToContainTextAsync("under the mat");
+        await page.GetByRole(AriaRole.Button, new PageGetByRoleOptions { Name = "garden.md", Exact = true }).ClickAsync();
+        await page.GetByLabel("Remove boat.md").ClickAsync();
+        await Expect(page.Locator("#update")).ToContainTextAsync("boat.md removed");
+        await Expect(page.Locator(".quote p").First).Not.ToContainTextAsync("under the mat");
     }
 
     /// <summary>The server's own page, which every MiniMilvus has.</summary>

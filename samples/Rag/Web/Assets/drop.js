@@ -6,7 +6,7 @@ const NAMED_MAX = 5;
 
 /** Uploads the files and folders from a drop or a dialog, one request per file. */
 export function mountDrop(notify) {
-  let limits;
+  let limits, notice, stored = new Set();
   const jobs = byId('jobs');
 
   for (const [button, input] of [['choose-files', 'files'], ['choose-folder', 'folder']]) {
@@ -17,6 +17,8 @@ export function mountDrop(notify) {
       send(chosen);
     });
   }
+
+  byId('first-files').addEventListener('click', () => byId('files').click());
 
   let depth = 0; // dragenter and dragleave fire for every nested element
   const dragging = by => {
@@ -51,8 +53,7 @@ export function mountDrop(notify) {
     }
     if (fitting.length > 0) await transfer(fitting, leftOut);
     if (leftOut.length > 0) {
-      const more = leftOut.length > NAMED_MAX ? ` and ${count(leftOut.length - NAMED_MAX)} more` : '';
-      notify(`Skipped: ${leftOut.slice(0, NAMED_MAX).join('; ')}${more}.`, true);
+      notify(`Skipped: ${listed(leftOut)}.`, true);
     } else if (chosen.length === 0) {
       notify('No files were found.', true);
     }
@@ -64,13 +65,14 @@ export function mountDrop(notify) {
     jobs.append(row);
     try {
       const drop = await post('/api/drops');
-      let [next, sent] = [0, 0];
+      const sent = [];
+      let next = 0;
       const sender = async () => {
         while (next < files.length) {
           const { file, name } = files[next++];
           try {
             await upload(`/api/drops/${drop}/files?name=${encodeURIComponent(name)}`, file);
-            sent++;
+            sent.push(name);
           } catch (error) {
             leftOut.push(`${name}: ${error.message}`);
           }
@@ -79,15 +81,32 @@ export function mountDrop(notify) {
       };
       await Promise.all(Array.from({ length: SENDERS }, sender));
       row.remove(); // The indexing job replaces this row, and its event may arrive before the reply below.
-      await (sent > 0 ? post(`/api/drops/${drop}/read`) : remove(`/api/drops/${drop}`));
+      const message = outcome(sent);
+      await (sent.length > 0 ? post(`/api/drops/${drop}/read`) : remove(`/api/drops/${drop}`));
+      notice?.remove();
+      if (message) notice = notify(message);
     } catch (error) {
       row.remove();
       notify(error.message, true);
     }
   }
 
-  return { setLimits: value => { limits = value; } };
+  function outcome(names) {
+    const seen = new Set();
+    const repeated = new Set(names.filter(name => seen.size === seen.add(name.toLowerCase()).size));
+    const replaced = [...new Set(names)].filter(name => stored.has(name));
+    return [replaced.length > 0 && `Replaced the earlier ${listed(replaced)}.`,
+      repeated.size > 0 && `Several files are named ${listed([...repeated])}. All are kept, with numbers.`].filter(Boolean).join(' ');
+  }
+
+  return {
+    setLimits: value => { limits = value; },
+    setSources: sources => { stored = new Set(sources.find(source => source.id === 'dropped')?.files.map(file => file.path)); },
+  };
 }
+
+const listed = items =>
+  items.slice(0, NAMED_MAX).join('; ') + (items.length > NAMED_MAX ? ` and ${count(items.length - NAMED_MAX)} more` : '');
 
 async function walk(entry, found) {
   if (entry instanceof File) {

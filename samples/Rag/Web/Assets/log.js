@@ -2,7 +2,7 @@ import { get } from './api.js';
 import { byId, el } from './dom.js';
 
 const RETRY_AFTER_MS = 3000;
-const SMALL_WINDOW = '(max-height: 699px), (max-width: 1050px)'; // The log would crowd out the answers.
+const SMALL_WINDOW = '(max-height: 899px), (max-width: 1050px)'; // The log would crowd out the answers.
 const FOLDED_KEY = 'minimilvus.log-folded';
 
 /** The live log, drawn by the server's own modules. */

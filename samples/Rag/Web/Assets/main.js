@@ -11,7 +11,7 @@ import { showUpdates } from './updates.js';
 function notify(message, isBad = false) {
   const notice = el('div', {}, el('span', { class: isBad ? 'bad' : null }, message),
     el('button', { class: 'link', type: 'button', onclick: () => notice.remove() }, 'Dismiss'));
-  byId('notices').append(notice);
+  return byId('notices').appendChild(notice);
 }
 
 const log = mountLog();
@@ -33,6 +33,7 @@ follow({
   updates: value => showUpdates(value, [reader, talk]),
   sources: value => {
     sources.showSources(value);
+    drop.setSources(value);
     server.countPassages();
     talk.suggest(value);
   },

@@ -51,14 +51,19 @@ export function mountSources({ open, notify }) {
     const rendered = new Map();
     let source, indexed;
 
+    const removeButton = path => id === 'dropped' && el('button', {
+      class: 'link remove-file', type: 'button', title: 'Remove', 'aria-label': `Remove ${path}`,
+      onclick: () => attempt(post('/api/remove', { source: id, path })),
+    });
+
     function fill() {
       render(files, indexed, file => el('li', {},
         el('button', { class: 'link', type: 'button', onclick: () => open({ source: id, path: file.path }) }, file.path),
         Boolean(file.warning) && el('small', { class: 'warning' }, file.warning),
-        el('small', {}, count(file.passages))));
+        el('small', {}, count(file.passages)), removeButton(file.path)));
       render(skippedFiles, source.skipped, group => el('li', {},
         el('strong', { class: group.isFailure ? 'bad' : '' }, `${group.reason} (${count(group.paths.length)})`),
-        el('small', {}, group.paths.join(', '))));
+        el('small', {}, id === 'dropped' ? group.paths.map(path => el('span', {}, path, removeButton(path))) : group.paths.join(', '))));
     }
 
     /** Skips a collapsed list, which may be very long, and an unchanged one, which may hold the focus. */
@@ -87,7 +92,7 @@ export function mountSources({ open, notify }) {
         : source.isTicked ? 'nothing read yet' : 'indexed when you tick it';
       skippedSummary.textContent = `${plural(skipped.length, 'file')} skipped${failed.length > 0 ? `, ${count(failed.length)} with errors` : ''}`;
       skippedDetails.hidden = skipped.length === 0;
-      if (isNew) details.open = indexed.length <= OPEN_MAX;
+      if (isNew) details.open = id !== 'documentation' && indexed.length <= OPEN_MAX;
       fill();
     }
     return { element, update };

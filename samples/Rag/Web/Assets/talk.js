@@ -51,6 +51,7 @@ export function mountTalk({ open, log, onAdded }) {
 
   function turn(...children) {
     byId('welcome').hidden = true;
+    form.before(byId('examples'));
     const element = el('article', { class: 'turn' }, children);
     turns.append(element);
     element.scrollIntoView({ block: 'nearest' });
@@ -120,7 +121,8 @@ export function mountTalk({ open, log, onAdded }) {
   /** Asks the latest questions again, and the older ones that quote a changed file: one at a time, newest first. */
   async function refresh(isChanged) {
     changes++;
-    kept.filter(entry => entry.answer).reverse()
+    // The first drop deselects the manual, which would turn its answers into "I don't know".
+    kept.filter(({ answer }) => answer && (answer.isUnsure || answer.quotes[0]?.source !== 'documentation')).reverse()
       .filter((entry, age) => age < FOLLOWED_MAX || [...entry.answer.quotes, ...entry.answer.context?.passages ?? []].some(isChanged))
       .forEach(entry => stale.add(entry));
     if (isRefreshing) return;
@@ -205,8 +207,10 @@ export function mountTalk({ open, log, onAdded }) {
     suggest(sources) {
       byId('invitation').hidden = sources.some(source => source.id !== 'documentation');
       const isReady = sources.some(source => source.id === 'documentation' && source.isTicked && source.files.length > 0);
+      const example = text => !kept.some(entry => entry.question === text)
+        && el('button', { type: 'button', onclick: event => { event.target.remove(); ask(text); } }, text);
       byId('examples').replaceChildren(...isReady
-        ? [el('span', {}, 'Or ask MiniMilvus about itself:'), ...EXAMPLES.map(text => el('button', { type: 'button', onclick: () => ask(text) }, text))]
+        ? [el('span', {}, 'Or ask MiniMilvus about itself:'), ...EXAMPLES.map(example).filter(Boolean)]
         : []);
     },
     /** The last question, in a form that needs no conversation. */
