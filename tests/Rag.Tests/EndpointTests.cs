@@ -324,8 +324,8 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
         var stored = new StoredPassage("1", "s", "heater.md", passage, 1);
         var candidate = new Candidate(stored, 0);
         var quote = QuoteRange.Around(candidate).ToQuote(1);
-        var prompt = new Prompt("How long?", [], writer.ContextTokens);
-        prompt.Add([stored], [], isWhole: true);
+        var prompt = new Prompt("How long?", [], [], writer.ContextTokens);
+        prompt.Add([stored], Sample.None, Sample.None);
         var answer = new Answer(true, 1, [quote], null, null, default) { Context = new("How long?", false, new("", [], [])) };
         return writer.WriteAsync(prompt.AttachTo(answer, "How long?"), onText: null, default);
     }

@@ -38,9 +38,11 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     public static int RankedPassages(int passages) => passages + Math.Max(1, passages * 2 / 5);
 
     /// <param name="earlier">Null for a single question, which reaches a language model only if a sentence is related to it.</param>
+    /// <param name="files">The files of the sources, newest first. They are enumerated only for a prompt.</param>
     /// <returns>The answer without a language model's text, and all sentences that were considered, best first.</returns>
     public async Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> QuoteAsync(
-        string text, Conversation? earlier, PassageStore store, IEnumerable<string> sources, CancellationToken ct)
+        string text, Conversation? earlier, PassageStore store, IEnumerable<string> sources, CancellationToken ct,
+        IEnumerable<DocumentId>? files = null)
     {
         CheckLength(text);
         var (start, embedding, searching) = (Stopwatch.GetTimestamp(), TimeSpan.Zero, TimeSpan.Zero);
@@ -75,13 +77,25 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
                 earlier is not { Documents.Count: > 0, Subject.Length: > 0 } ? [] : await store.FindAsync(
                     reading.Vector, Question.SearchTextOf(text), searched, QuotesMax, ct, FilterOf(earlier.Documents), failure is not null),
             ];
-            var (documents, isWhole) = earlier is null || next.Documents.Count == 0 || FollowUp.IsSpecific(text, isMatched)
-                ? ([], true)
-                : await new FileQueries(store).SampleAsync(FilterOf(next.Documents), writer.DocumentPassagesMax, searched, ct);
-            var found = rankings.SelectMany(hits => hits.Take(Prompt.HitsMax).Index()).OrderBy(hit => hit.Index).Select(hit => hit.Item);
-            var prompt = new Prompt(text, next.Turns, writer.ContextTokens);
-            prompt.Add([.. found.Where(hit => hit.Passage.Units.Length > 0)], documents, isWhole);
+            var found = rankings.SelectMany(hits => hits.Take(Prompt.HitsMax).Index()).OrderBy(hit => hit.Index).Select(hit => hit.Item)
+                .Where(hit => hit.Passage.Units.Length > 0).ToList();
+            var (all, isRequest) = (files?.ToList() ?? [], earlier is not null && !FollowUp.IsSpecific(text, isMatched));
+            // In a large folder, the other files are rarely related. A specific question may still be a comparison that matched by chance.
+            var others = earlier is null ? [] : all
+                .Where(file => all.Count <= Conversation.DocumentsMax || file.Source == DroppedFolder.Id).Take(Conversation.DocumentsMax)
+                .Except(isRequest ? next.Documents : found.Select(hit => new DocumentId(hit.Source, hit.Path))).ToList();
+            var prompt = new Prompt(text, next.Turns, all, writer.ContextTokens);
+            prompt.Add(
+                found, await SampleAsync(isRequest ? next.Documents : [], writer.DocumentPassagesMax),
+                await SampleAsync(others, isRequest ? writer.DocumentPassagesMax : QuotesMax * others.Count));
             return prompt.AttachTo(answer with { Context = context with { Conversation = next } }, text);
+        }
+
+        async Task<Sample> SampleAsync(IReadOnlyList<DocumentId> documents, int count)
+        {
+            var (sampled, isWhole) =
+                documents.Count == 0 ? ([], true) : await new FileQueries(store).SampleAsync(FilterOf(documents), count, searched, ct);
+            return new(sampled, isWhole);
         }
 
         async Task<Retrieval> RetrieveAsync(string query)

@@ -250,7 +250,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     {
         // Read before the search: a file that is finished in the meantime may have been missed.
         var (pending, vectors) = (scope.Ids.Sum(id => _sources.FilesOf(id)?.Pending ?? 0), scope.Status.PendingVectors);
-        var (answer, _) = await WhenLoadedAsync(() => _answerer.QuoteAsync(question, earlier, _store, scope.Ids, ct), ct);
+        var (answer, _) = await WhenLoadedAsync(() => _answerer.QuoteAsync(question, earlier, _store, scope.Ids, ct, scope.Files), ct);
         return answer.WithNotice(pending switch
         {
             0 when vectors > 0 => "Files are still being indexed: some passages are found only by keyword.",

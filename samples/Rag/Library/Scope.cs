@@ -22,13 +22,18 @@ internal sealed class Scope(IReadOnlyList<string> folders, SourceList sources, S
 
     public ImmutableArray<FileUpdate> Updates => IsSelection ? updates.Latest(Ids) : updates.Renumbered(Ids);
 
+    /// <summary>The searchable files, most recently changed first.</summary>
+    public IEnumerable<DocumentId> Files =>
+        from id in Ids
+        let files = sources.FilesOf(id)
+        from file in files?.Within("") ?? []
+        where file.Passages > 0 && !files!.Served.IsWithdrawn(file.Path)
+        orderby file.Modified descending
+        select new DocumentId(id, file.Path);
+
     /// <summary>Those of the documents that are in this scope or, if there are none, the most recently changed files.</summary>
     public List<DocumentId> OrNewest(IEnumerable<DocumentId> documents) =>
         documents.Where(file => Ids.Contains(file.Source) && sources.FilesOf(file.Source)?[file.Path].Passages > 0).ToList() is [_, ..] kept
             ? kept
-            : [.. (from id in Ids
-                   from file in sources.FilesOf(id)?.Within("") ?? []
-                   where file.Passages > 0
-                   orderby file.Modified descending
-                   select new DocumentId(id, file.Path)).Take(3)];
+            : [.. Files.Take(3)];
 }

@@ -74,6 +74,50 @@ public sealed class DropTests(LibraryServer server) : IClassFixture<LibraryServe
         Assert.Equal(["a.txt", "a.txt"], Paths);
     }
 
+    /// <param name="sections">Of the first file. The search finds only passages of the second.</param>
+    [Theory, InlineData(1, "all"), InlineData(200, "only excerpts")]
+    public async Task Comparison_gets_both_files_although_they_were_dropped_separately(int sections, string extent)
+    {
+        await _library.AddFolderAsync(
+            server.Write(_alias, [.. Enumerable.Range(0, 6).Select(i => ($"own/{i}.txt", $"Sentence {i}."))]), null, default);
+        await DropAsync(("offer.md", Sections(sections, "Harbor Heating installs a boiler")));
+        await DropAsync(("rules.md", Sections(200, "Keep documents on shelf")));
+        await AskAsync("Compare the two documents");
+        Assert.All(
+            ["boiler 0.", $"boiler {sections - 1}.", "shelf 0.", "shelf 199.", $"offer.md. You have {extent} of it."],
+            text => Assert.Contains(text, _model.Prompt, StringComparison.Ordinal));
+        Assert.InRange(MiniMilvus.Rag.Answering.Prompt.Tokens(_model.Prompt), 0, 3 * 1_024);
+
+        static string Sections(int count, string text) =>
+            string.Concat(Enumerable.Range(0, count).Select(i => $"# Part {i}\n\n{text} {i}.\n\n"));
+    }
+
+    [Fact]
+    public async Task Comparison_gets_both_files_although_its_words_match_one_of_them()
+    {
+        using var confident = await server.OpenAsync(_alias, writer: _model.AsWriter(), threshold: 0);
+        var rules = Enumerable.Range(0, 30).Select(i => ($"rules/{i}.md", $"Compare the two documents on shelf {i}."));
+        await confident.AddFolderAsync(server.Write(_alias, [.. rules]), null, default);
+        await confident.AddFilesAsync([new("offer.md", () => new MemoryStream("Harbor Heating."u8.ToArray()))], null, default);
+        var prompt = (await confident.QuoteAsync("Compare the two documents", null, default)).Context!.Prompt[^1].Text;
+        Assert.DoesNotContain("under discussion", prompt, StringComparison.Ordinal);
+        Assert.Contains("Harbor Heating.", prompt, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Model_is_told_which_files_are_searched()
+    {
+        var own = await _library.AddFolderAsync(server.Write(_alias, ("own/private.txt", "A parrot.")), null, default);
+        await _library.TickAsync(own.Id, false, default);
+        await DropAsync(("a.txt", "A wombat."), ("b.txt", "A walrus."), ("c.jpg", "x"));
+        await _library.RemoveAsync(DroppedFolder.Id, "b.txt", default);
+        await AskAsync("Which files do you have?");
+        Assert.Contains("Files (1, newest first): a.txt\n", _model.Prompt, StringComparison.Ordinal);
+    }
+
+    private async Task AskAsync(string question) =>
+        await _library.WriteAsync(await _library.QuoteAsync(question, null, default), onText: null, default);
+
     private async Task<string?> TextAsync(string path) => (await _library.OpenAsync(DroppedFolder.Id, path, default))?.Text;
 
     private Task<Source> DropAsync(params (string Name, string Text)[] files) => _library.AddFilesAsync(
