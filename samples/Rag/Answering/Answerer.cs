@@ -19,7 +19,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     public const int QuotesMax = 3;
     public const int SearchLimitMax = 100;
 
-    private const string LocalModel = "--chat-url http://localhost:11434/v1 --chat-model llama3.2";
+    private const string LocalModel = "--chat-url http://localhost:11434/v1 --chat-model llama3.2 --chat-temperature 0.2";
     private const string ModelHint = $"To summarize or explain, restart with a language model: {LocalModel}";
 
     /// <summary>Sentences whose score is within this distance of the best are quoted too.</summary>
@@ -29,9 +29,11 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     private static readonly TimeSpan QueryEmbeddingTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Ranker _ranker = new(embedder, crossEncoder);
+    private bool _hasHinted;
 
     /// <summary>The commands that connect a local language model, or null if one is connected.</summary>
-    public string? ModelCommand => writer is not null ? null : "ollama pull llama3.2 && "
+    /// <remarks>A semicolon separates them, because Windows PowerShell 5.1 has no other operator for that.</remarks>
+    public string? ModelCommand => writer is not null ? null : "ollama pull llama3.2; "
         + $"{(RagOptions.Checkout is null ? "minimilvus-rag" : "dotnet run -c Release --project samples/Rag --")} {LocalModel}";
 
     /// <summary>How many hits have their sentences ranked, for a value of <c>--passages</c>.</summary>
@@ -57,7 +59,8 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var (answer, hasWords) = (Compose(question, ranking) with { Context = context }, ranking is [{ Signals.PassageWords: >= 0.5 }, ..]);
         var isMatched = hasWords && answer is { IsKnown: true, IsUnsure: false };
         var next = FollowUp.Advance(context.Conversation, text, answer, hasWords, reading.Hits);
-        answer = answer.WithNotice(failure).WithNotice(writer is null && earlier is not null && !isMatched ? ModelHint : null);
+        var hints = writer is null && earlier is not null && !isMatched && !Interlocked.Exchange(ref _hasHinted, true);
+        answer = answer.WithNotice(failure).WithNotice(hints ? ModelHint : null);
         answer = writer is null || (earlier is null && !answer.IsKnown)
             ? answer with { Context = context with { Conversation = next.Add(text) } }
             : await AddPromptAsync();

@@ -89,13 +89,15 @@ public sealed class ConversationTests(LibraryServer server) : IClassFixture<Libr
     public async Task Remark_keeps_the_subject(string remark)
     {
         using var library = await server.OpenAsync(_alias, threshold: null);
-        Answer? answer = null;
+        var answers = new List<Answer>();
         foreach (var text in new[] { First, remark, "How much did it cost?" })
         {
-            answer = await library.QuoteAsync(text, answer?.Context!.Conversation, default);
-            Assert.Equal("boiler", answer.Context!.Conversation.Subject);
+            answers.Add(await library.QuoteAsync(text, answers.LastOrDefault()?.Context!.Conversation, default));
+            Assert.Equal("boiler", answers[^1].Context!.Conversation.Subject);
         }
-        Assert.Contains("--chat-url", (await library.QuoteAsync("Summarize everything", null, default)).Notice, StringComparison.Ordinal);
+        answers.Add(await library.QuoteAsync("Summarize everything", null, default));
+        answers.Add(await library.QuoteAsync("Abridge everything", null, default));
+        Assert.Single(answers, answer => answer.Notice?.Contains("--chat-url", StringComparison.Ordinal) == true);
     }
 
     [Fact]
