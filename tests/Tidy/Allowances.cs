@@ -9,5 +9,7 @@ internal static class Allowances
     [
         new("tests/Rag.Tests/Support/StartupHook.cs", "Thread.Sl" + "eep", "A startup hook is synchronous, and this one polls a file."),
         new("tests/EmbeddedProcess/Program.cs", "Thread.Sl" + "eep", "It observes an idle thread pool, which a timer would wake."),
+        .. ((string[])["Client", "VectorData", "Embedded"]).Select(library =>
+            new Allowance($"src/{library}/", "ConfigureAw" + "ait(false)", "A library must not resume on its caller's context.")),
     ];
 }

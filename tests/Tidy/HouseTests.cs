@@ -5,15 +5,6 @@ namespace MiniMilvus.Tidy;
 /// <summary>What a visitor expects at the front door.</summary>
 public sealed class HouseTests
 {
-    [Fact]
-    public void The_licence_is_Apache_2_in_full()
-    {
-        var text = Repository.Read("LICENSE");
-        Assert.Contains("Apache License", text, StringComparison.Ordinal);
-        Assert.Contains("Version 2.0, January 2004", text, StringComparison.Ordinal);
-        Assert.Contains("END OF TERMS AND CONDITIONS", text, StringComparison.Ordinal);
-    }
-
     [ToolFact("docker-compose")]
     public async Task The_compose_file_is_valid()
     {

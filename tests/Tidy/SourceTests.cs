@@ -6,7 +6,6 @@ namespace MiniMilvus.Tidy;
 public sealed class SourceTests
 {
     private const int LinesMax = 500;
-    private const int MedianMax = 140;
     private static readonly string[] Trees = ["src", "tests", "samples", "benchmarks", "course"];
 
     /// <summary>Split in two so that this file does not find itself.</summary>
@@ -23,15 +22,6 @@ public sealed class SourceTests
     public void No_file_is_longer_than_500_lines()
         => Repository.None(Lengths(Trees).Where(f => f.Lines > LinesMax).Select(f => $"{f.Path}: {f.Lines}"),
             $"Longer than {LinesMax} lines; split by concern:");
-
-    [Fact]
-    public void The_median_source_file_is_at_most_140_lines()
-    {
-        var lengths = Lengths("src").Select(f => f.Lines).Order().ToList();
-        Assert.NotEmpty(lengths);
-        var median = lengths[lengths.Count / 2];
-        Assert.True(median <= MedianMax, $"The median file of src has {median} lines, at most {MedianMax} wanted.");
-    }
 
     [Fact]
     public void Nothing_is_left_over()

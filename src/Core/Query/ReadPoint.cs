@@ -31,15 +31,3 @@ internal readonly record struct ReadPoint(Timestamp Timestamp, ReadCut Cut)
         return new(latest, new ReadCut(ticks.Where(t => t.Value < latest).ToImmutableDictionary()));
     }
 }
-
-/// <summary>The part of a search or query that decides which rows it sees.</summary>
-internal interface IReadRequest
-{
-    ReadPoint Point { get; }
-
-    ImmutableArray<PartitionId> Partitions { get; }
-
-    string Filter { get; }
-
-    bool IgnoreGrowing { get; }
-}

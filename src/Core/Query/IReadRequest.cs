@@ -1,0 +1,15 @@
+using System.Collections.Immutable;
+
+namespace MiniMilvus.Core.Query;
+
+/// <summary>The part of a search or query that decides which rows it sees.</summary>
+internal interface IReadRequest
+{
+    ReadPoint Point { get; }
+
+    ImmutableArray<PartitionId> Partitions { get; }
+
+    string Filter { get; }
+
+    bool IgnoreGrowing { get; }
+}
