@@ -41,8 +41,8 @@ public sealed class RagUpgradeTests(ReleaseBuilds releases) : IAsyncLifetime
             File.Copy(file, Document(Path.GetFileName(file)));
         }
 
-        // Only the previous release indexes RTF, so its passage disappears only if unchanged files are read again.
-        File.WriteAllText(Document("letter.rtf"), @"{\rtf1\ansi The rent is due on Monday.\par}");
+        // Earlier releases read 105, which is corrected only if unchanged files are read again.
+        File.WriteAllText(Document("culture.html"), "<p>The culture holds 10<sup>5</sup> cells.</p>");
         File.WriteAllText(Document("gate.md"), "The gate closes at six.");
         return _endpoint.StartAsync();
     }
@@ -55,10 +55,15 @@ public sealed class RagUpgradeTests(ReleaseBuilds releases) : IAsyncLifetime
     }
 
     [ConditionalFact<ReleaseBuilds>]
-    public async Task Store_of_e5a4b98e_keeps_its_passages_and_vectors_and_then_rejects_that_release()
+    public Task Store_of_16a4a0ea_keeps_its_passages_and_vectors_and_then_rejects_that_release() => UpgradeAsync(ReleaseBuilds.Previous);
+
+    [LongFact("git", "tar")]
+    public Task Store_of_e5a4b98e_keeps_its_passages_and_vectors_and_then_rejects_that_release() => UpgradeAsync("e5a4b98e");
+
+    private async Task UpgradeAsync(string release)
     {
-        var previous = await releases.RagSampleAsync(ReleaseBuilds.Previous);
-        Assert.Contains(await FillAndKillAsync(previous, "upgraded"), passage => passage.Path == "letter.rtf");
+        var previous = await releases.RagSampleAsync(release);
+        Assert.Contains(await FillAndKillAsync(previous, "upgraded"), passage => passage.Text == "The culture holds 105 cells.");
         var embedded = TakeEmbeddedTexts();
         File.Delete(Document("band chat.txt"));
         await File.WriteAllTextAsync(Document("gate.md"), Edit);

@@ -13,6 +13,9 @@ namespace MiniMilvus.EndToEnd;
 [Collection(nameof(WholeCluster))]
 public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
 {
+    /// <summary>The index of the first request that is no write. A backup holds no idempotency keys.</summary>
+    private const int FirstRead = 3;
+
     private const string Notes = """
         {"collectionName": "notes", "params": {"consistencyLevel": "Strong"},
          "schema": {"autoID": true, "enableDynamicField": true,
@@ -48,7 +51,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
     }
 
     [ConditionalFact<ReleaseBuilds>]
-    public async Task Folder_of_e5a4b98e_is_upgraded_and_then_rejects_that_release()
+    public async Task Folder_of_16a4a0ea_is_upgraded_and_then_rejects_that_release()
     {
         await UpgradeAsync();
 
@@ -56,11 +59,35 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         await AssertUnchangedAsync(server);
     }
 
+    [ConditionalFact<ReleaseBuilds>]
+    public async Task Backup_of_16a4a0ea_is_restored()
+    {
+        var (previous, backup) = (await releases.ServerAsync(ReleaseBuilds.Previous), Path.Combine(_folder.Path, "backup"));
+        await using (var old = await ServerProcess.StartAsync(["dotnet", previous, .. ServerProcess.Command(_folder.Data)[2..]]))
+        {
+            await FillAsync(old);
+            var (code, output) = await Tools.RunAsync(
+                TimeSpan.FromMinutes(2), "dotnet", [previous, "backup", "--all", "--to", backup, "--data", _folder.Data]);
+            Assert.True(code == 0, output);
+        }
+
+        await using var server = await ServerProcess.HostAsync(Path.Combine(_folder.Path, "restored"));
+        var restore = await Verbs.RunAsync("restore", "--from", backup, "--address", server.GrpcAddress);
+        Assert.True(restore.Code == 0, restore.Output);
+        using var client = server.Connect();
+        await _ledger.AssertByQueryAsync(client);
+        await _ledger.AssertBySearchAsync(client, step: 20);
+        Assert.Equal(_answers[FirstRead..], await AskAsync(server, FirstRead));
+    }
+
+    [LongFact("git", "tar")]
+    public Task Folder_of_e5a4b98e_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("e5a4b98e");
+
     [LongFact("git", "tar")]
     public Task Folder_of_23bdd3ef_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("23bdd3ef");
 
     [ConditionalFact<ReleaseAndMinio>]
-    public async Task Bucket_of_e5a4b98e_is_upgraded_and_then_needs_no_folder()
+    public async Task Bucket_of_16a4a0ea_is_upgraded_and_then_needs_no_folder()
     {
         await using var minio = await MinioServer.StartAsync();
         _settings =
@@ -157,8 +184,8 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         Assert.DoesNotContain("\"completedPlanNumber\":0", await PostAsync(server, "collections/get_compaction_state", job));
     }
 
-    private async Task<List<string>> AskAsync(ServerProcess server) =>
-        await s_requests.ToAsyncEnumerable().Select(async (r, _, _) => await PostAsync(server, r.Route, r.Body, r.Key)).ToListAsync();
+    private async Task<List<string>> AskAsync(ServerProcess server, int first = 0) => await s_requests[first..].ToAsyncEnumerable()
+        .Select(async (r, _, _) => await PostAsync(server, r.Route, r.Body, r.Key)).ToListAsync();
 
     private async Task<string> PostAsync(ServerProcess server, string route, string body, string? key = null)
     {
