@@ -198,7 +198,8 @@ internal sealed class CollectionCut
             .Where(p => p.State == DdlState.Created).Select(p => p.CreatedAt).DefaultIfEmpty().Min());
 
     private static IEnumerable<Timestamp> ChangesIn(CatalogSnapshot catalog) => catalog.Collections.Values
-        .Where(c => c.State == DdlState.Created).Select(c => Timestamp.Later(CollectionHistory.LastChangeOf(c), c.UpdatedAt))
+        .Where(c => c.State == DdlState.Created)
+        .SelectMany(c => FormerName.LossesOf(c).Append(CollectionHistory.LastChangeOf(c)).Append(c.UpdatedAt))
         .Concat(catalog.Aliases.Values.Select(alias => alias.CreatedAt));
 
     private static IEnumerable<(string Key, long Revision)> DefinitionsIn(MetaRange metadata) => metadata.Entries

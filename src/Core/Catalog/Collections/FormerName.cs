@@ -12,6 +12,10 @@ public sealed record FormerName(string Database, string Name, Timestamp ExpiresA
     public static bool WasLostAfter(CollectionRecord collection, string database, string name, Timestamp after) =>
         (collection.FormerNames ?? []).Any(f => (f.Database, f.Name) == (database, name) && f.ExpiresAt > after.Plus(s_lifetime));
 
+    /// <summary>When the collection lost each of its recent names.</summary>
+    internal static IEnumerable<Timestamp> LossesOf(CollectionRecord collection) =>
+        (collection.FormerNames ?? []).Select(f => f.ExpiresAt.Minus(s_lifetime));
+
     /// <summary>Records that the collection loses a name in its current database.</summary>
     public static CollectionRecord Add(CollectionRecord collection, string name, Timestamp now)
     {
