@@ -13,8 +13,10 @@ internal static class WordText
 
     private static bool IsRemoved(OpenXmlElement element) =>
         element is W.DeletedRun or W.MoveFromRun || (element as W.TableRow)?.TableRowProperties?.GetFirstChild<W.Deleted>() is not null
-        || element.GetFirstChild<W.RunProperties>()?.Any(p => p is W.Vanish or W.Strike or W.DoubleStrike
-            && ((W.OnOffType)p).Val?.Value != false) == true;
+        || (element is W.Run or M.Run && element.GetFirstChild<W.RunProperties>()?.Any(IsHiding) == true);
+
+    private static bool IsHiding(OpenXmlElement property) =>
+        property is W.Vanish or W.Strike or W.DoubleStrike && ((W.OnOffType)property).Val?.Value != false;
 
     private static string Children(OpenXmlElement? element) => string.Concat(element?.Select(Text) ?? []);
 
