@@ -86,7 +86,7 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
         {
             try
             {
-                var last = await s.LocateAsync(id, long.MaxValue, token);
+                var last = await s.LocateAsync(id, LogStore.Replica.AfterLastEntry, token);
                 return (await s.ReadAsync(id, last.Offset, 1, token)).End == last.Offset ? last.Entries : (long?)null;
             }
             catch (MiniMilvusException e) when (e.Kind != ErrorKind.Unavailable)

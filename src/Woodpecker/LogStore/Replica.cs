@@ -14,6 +14,9 @@ internal sealed class Replica : IAsyncDisposable
     /// <summary>The fence of a deleted replica. It is higher than any writer's epoch.</summary>
     public const long DeletedFence = long.MaxValue;
 
+    /// <summary>Locates the end of the data. <c>long.MaxValue</c> does not: a reader that passes it needs the last header.</summary>
+    public const long AfterLastEntry = long.MaxValue - 1;
+
     private readonly AsyncGate _gate = new();
     private readonly Lock _lock = new();
     private readonly AsyncSignal _arrived = new();
@@ -180,7 +183,7 @@ internal sealed class Replica : IAsyncDisposable
     {
         lock (_lock)
         {
-            return entry == long.MaxValue && !_isFinished ? new(_entryCount, _ledger.AcceptedEnd) : _index.Find(entry);
+            return entry == AfterLastEntry && !_isFinished ? new(_entryCount, _ledger.AcceptedEnd) : _index.Find(entry);
         }
     }
 

@@ -28,6 +28,7 @@ public abstract partial class WoodpeckerConformance
         var (log, writer) = await OpenAsync();
         var appended = 5;
         await AppendAsync(writer, 0, appended);
+        Assert.NotEqual(LogPosition.Beginning, (await Start().GetWatermarksAsync(Log, default)).Confirmed);
         foreach (var reader in new[] { log, Start() })
         {
             var before = appended;
