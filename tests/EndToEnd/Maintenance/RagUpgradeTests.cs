@@ -63,13 +63,14 @@ public sealed class RagUpgradeTests(ReleaseBuilds releases) : IAsyncLifetime
     private async Task UpgradeAsync(string release)
     {
         var previous = await releases.RagSampleAsync(release);
-        Assert.Contains(await FillAndKillAsync(previous, "upgraded"), passage => passage.Text == "The culture holds 105 cells.");
+        await FillAndKillAsync(previous, "upgraded");
         var embedded = TakeEmbeddedTexts();
         File.Delete(Document("band chat.txt"));
         await File.WriteAllTextAsync(Document("gate.md"), Edit);
         var expected = await FillAndKillAsync(s_current, "new");
         var changed = TakeEmbeddedTexts().Except(embedded).ToList();
         Assert.Contains(changed, text => text.Contains(Edit, StringComparison.Ordinal));
+        Assert.Contains(changed, text => text.Contains("10⁵ cells", StringComparison.Ordinal));
 
         await using (var sample = await StartAsync(s_current, "upgraded"))
         {
