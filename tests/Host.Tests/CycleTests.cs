@@ -17,7 +17,7 @@ public sealed class CycleTests : IAsyncLifetime
     [
         // Buffers whose limits these few cycles do not reach. MetaHistoryTests and others test the limits.
         "MetaHistory._batches", "TailBuffer._messages", "RecentAppends._known", "RecentAppends._order", "RecentKeys._ring",
-        "CollectionRecord.DroppedPartitions", "CollectionRecord.FormerNames", "WriteShares._bytes",
+        "CollectionRecord.DroppedPartitions", "CollectionRecord.FormerNames", "WriteShares._bytes", "History.Samples",
 
         // Emptied by the next flush or scan.
         "DeleteBuffer._buffered", "OfLog.Unscanned",
