@@ -51,6 +51,17 @@ internal sealed class DocumentCollection(Trial trial, Server server, int documen
         return true;
     }
 
+    /// <summary>Creates a partition, writes one document to it, and drops it. The collection must have no other rows.</summary>
+    public async Task CyclePartitionAsync(string name, bool isFlushed, CancellationToken ct)
+    {
+        await Writer.CreatePartitionAsync(name, ct);
+        await RetryAsync(() => Writer.InsertAsync(Columns([0], version: 1), name, ct), ct);
+        await (isFlushed ? Writer.FlushAsync(cancellationToken: ct) : Task.CompletedTask);
+        await ExpectRowsAsync(DocumentLedger.Passages, ct);
+        await Writer.DropPartitionAsync(name, ct);
+        await ExpectRowsAsync(0, ct);
+    }
+
     /// <summary>Must return the whole document in one version, unless it may be deleted.</summary>
     public async Task SearchDocumentAsync(int document, CancellationToken ct)
     {
@@ -96,29 +107,43 @@ internal sealed class DocumentCollection(Trial trial, Server server, int documen
         }
 
         // A query returns each key once, however many rows have it. Only the count reveals duplicates.
-        var count = await Reader.CountAsync(consistencyLevel: ConsistencyLevel.Strong, cancellationToken: ct);
-        Report(count == versions.Count ? null : $"the server counts {count:N0} rows for {versions.Count:N0} keys");
+        await ExpectRowsAsync(versions.Count, ct);
         return versions;
+    }
+
+    private async Task ExpectRowsAsync(int keys, CancellationToken ct)
+    {
+        var count = await Reader.CountAsync(consistencyLevel: ConsistencyLevel.Strong, cancellationToken: ct);
+        Report(count == keys ? null : $"the server counts {count:N0} rows for {keys:N0} keys");
     }
 
     private async Task WriteAsync(int[] written, int version, Write write, CancellationToken ct)
     {
+        await RetryAsync(() => DocumentLedger.IsDeleted(version)
+            ? Writer.DeleteAsync($"metadata['document'] in [{string.Join(',', written)}]", cancellationToken: ct)
+            : Writer.UpsertAsync(Columns(written, version), cancellationToken: ct), ct);
+        write.Acknowledged = trial.Clock.Now;
+    }
+
+    private FieldData[] Columns(int[] written, int version)
+    {
         long[] keys = [.. written.SelectMany(DocumentLedger.Keys)];
-        FieldData[] columns =
+        return
         [
             FieldData.Create("id", keys),
             FieldData.CreateJson("metadata", [.. keys.Select(key => DocumentLedger.Metadata((int)key / DocumentLedger.Passages, version))]),
             FieldData.CreateVarChar("text", [.. keys.Select(key => Ledger.Text(key, version))]),
             FieldData.CreateFloatVector("vector", [.. keys.Select(key => new ReadOnlyMemory<float>(Vector(key, version)))]),
         ];
+    }
+
+    private async Task RetryAsync(Func<Task> write, CancellationToken ct)
+    {
         for (var deadline = trial.Clock.Now + Target.RequestSecondsMax; ;)
         {
             try
             {
-                await (DocumentLedger.IsDeleted(version)
-                    ? Writer.DeleteAsync($"metadata['document'] in [{string.Join(',', written)}]", cancellationToken: ct)
-                    : Writer.UpsertAsync(columns, cancellationToken: ct));
-                write.Acknowledged = trial.Clock.Now;
+                await write();
                 return;
             }
             catch (MilvusException e) when (e is { IsRetriable: true, IsOutcomeUnknown: false } && trial.Clock.Now < deadline)

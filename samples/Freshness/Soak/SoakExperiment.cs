@@ -72,8 +72,8 @@ internal sealed class SoakExperiment() : Experiment("soak", order: 9)
             index == 0 ? "soak" : $"soak-{index + 1}",
             $"Everything at once on {setup.Key.Label}",
             $"Each second, {SoakRun.ReplacementsPerSecond} documents of {DocumentLedger.Passages} rows are replaced or deleted, and "
-            + $"{SoakRun.SearchesPerSecond} Strong searches return text. Collections are created and dropped, and a subscriber follows the "
-            + "largest one. A resource is level if its last two quarters agree.",
+            + $"{SoakRun.SearchesPerSecond} Strong searches return text. Collections and partitions are created and dropped, and a "
+            + "subscriber follows the largest collection. A resource is level if its last two quarters agree.",
             $"A ledger checked {requests.Where(g => g.Key != "replacement").Sum(g => g.Count()):N0} searches. After a kill that "
             + $"interrupted {setup.Of("interrupted_writes").Count:N0} writes, it checked {setup.Of("audited_rows").Sum(s => s.Value):N0} "
             + $"rows in {setup.Of("audited_rows").Count:N0} collections.",

@@ -31,6 +31,7 @@ internal sealed class SoakRun(Trial trial, OwnServer server, double seconds)
             token => SearchAsync(4, "hybrid search", (tenant, document) => tenant.SearchHybridAsync(document, token), token),
             token => subscriber.FollowAsync(_ => Elapsed >= seconds, token),
             CreateAndDropAsync,
+            CyclePartitionsAsync,
             ObserveAsync,
         ];
 
@@ -87,6 +88,20 @@ internal sealed class SoakRun(Trial trial, OwnServer server, double seconds)
 
             await WaitUntilAsync(Math.Min(seconds, number * Math.Min(10, seconds / Windows)), ct);
         }
+    }
+
+    /// <summary>Their collection stays, so its drop cannot free what a partition leaves behind.</summary>
+    private async Task CyclePartitionsAsync(CancellationToken ct)
+    {
+        var collection = New(documents: 0, number: 0);
+        await collection.CreateAsync(ct);
+        for (var number = 1; Elapsed < seconds; number++)
+        {
+            await collection.CyclePartitionAsync($"part_{number}", isFlushed: number % 10 == 0, ct);
+            await WaitUntilAsync(Math.Min(seconds, number), ct);
+        }
+
+        await server.DropAsync(collection.Table, ct);
     }
 
     private async Task ObserveAsync(CancellationToken ct)
