@@ -87,6 +87,9 @@ public sealed partial class WholeSampleTests(Browser browser)
         await page.GetByLabel("Remove boat.md").ClickAsync();
         await Expect(page.Locator("#update")).ToContainTextAsync("boat.md removed");
         await Expect(page.Locator(".quote p").First).Not.ToContainTextAsync("under the mat");
+
+        await PageWorld.DropAsync(page, ("fees.html", "<style>b { display: none }</style><p>A berth costs <b>$59</b> $49."));
+        await Expect(page.Locator(".files .warning")).ToHaveTextAsync("text that a style sheet hides or strikes is left out");
     }
 
     /// <summary>The server's own page, which every MiniMilvus has.</summary>

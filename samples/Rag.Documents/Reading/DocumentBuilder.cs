@@ -13,6 +13,9 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
     /// <summary>A small workbook can repeat one long string in millions of cells.</summary>
     private const int CharsMax = 200_000_000;
 
+    private const string WarningSeparator = "; ";
+
+    private readonly List<string> _warnings = source?.Warning is { } warning ? [warning] : [];
     private readonly StringBuilder _text = new();
     private readonly ImmutableArray<TextBlock>.Builder _blocks = ImmutableArray.CreateBuilder<TextBlock>();
     private readonly List<Anchor> _anchors = [];
@@ -21,7 +24,8 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
 
     public bool IsEmpty => _blocks.Count == 0;
 
-    public string? Warning { get; set; } = source?.Warning;
+    /// <summary>Adds to the document's warning. Null and repeats have no effect.</summary>
+    public void Warn(string? warning) => _warnings.AddRange(warning?.Split(WarningSeparator).Except(_warnings).ToList() ?? []);
 
     /// <summary>Sets the source offset of the next block, which defaults to the start of its line. Null has no effect.</summary>
     public void StartAt(int? offset) => _origin = offset ?? _origin;
@@ -68,7 +72,7 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
     /// <summary>Adds an embedded document, without its line and page numbers.</summary>
     public void Append(DocumentView inner, int levelsDown)
     {
-        Warning ??= inner.Warning;
+        Warn(inner.Warning);
         foreach (var block in inner.Blocks)
         {
             var level = block.Kind == TextBlockKind.Heading ? Math.Min(block.Level + levelsDown, 6) : block.Level;
@@ -89,7 +93,8 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
         var clean = _text.ToString();
         return new(_title ?? Path.GetFileName(name), source?.Verbatim ?? clean, _blocks.ToImmutable())
         {
-            CleanText = clean, IsVerbatim = source is not null, Anchors = [.. _anchors], Warning = Warning,
+            CleanText = clean, IsVerbatim = source is not null, Anchors = [.. _anchors],
+            Warning = _warnings.Count > 0 ? string.Join(WarningSeparator, _warnings) : null,
         };
     }
 }

@@ -10,34 +10,43 @@ namespace MiniMilvus.Rag.Reading;
 /// <summary>Formats the cells of a workbook as Excel displays them. A formula yields its cached value and is never evaluated.</summary>
 internal sealed partial class ExcelCells
 {
-    private readonly string[] _sharedStrings;
-    private readonly (NumberFormat? Format, bool IsBold)[] _styles;
+    private readonly (string Plain, string InStruckCell)[] _sharedStrings;
+    private readonly (NumberFormat? Format, bool IsBold, bool IsStruck)[] _styles;
     private readonly bool _isDate1904;
 
     public ExcelCells(WorkbookPart workbook)
     {
-        _sharedStrings = [.. workbook.SharedStringTablePart?.SharedStringTable?.Elements<S.SharedStringItem>().Select(RichText) ?? []];
+        _sharedStrings = [.. workbook.SharedStringTablePart?.SharedStringTable?.Elements<S.SharedStringItem>()
+            .Select(item => (RichText(item, isCellStruck: false), RichText(item, isCellStruck: true))) ?? []];
         _isDate1904 = workbook.Workbook?.WorkbookProperties?.Date1904?.Value ?? false;
         var styles = workbook.WorkbookStylesPart?.Stylesheet;
         var custom = (styles?.NumberingFormats?.Elements<S.NumberingFormat>() ?? [])
             .ToLookup(f => f.NumberFormatId?.Value ?? 0, f => f.FormatCode?.Value);
-        var isBold = styles?.Fonts?.Elements<S.Font>().Select(f => f.Bold is { } bold && (bold.Val?.Value ?? true)).ToList() ?? [];
+        var fonts = styles?.Fonts?.Elements<S.Font>().ToList() ?? [];
         _styles = [.. (styles?.CellFormats?.Elements<S.CellFormat>() ?? []).Select(style => (
             Parse(custom[style.NumberFormatId?.Value ?? 0].FirstOrDefault() ?? BuiltInFormat(style.NumberFormatId?.Value ?? 0)),
-            isBold.ElementAtOrDefault((int)(style.FontId?.Value ?? 0))))];
+            Has<S.Bold>(FontOf(style)), Has<S.Strike>(FontOf(style))))];
+        StrikesConditionally = styles?.DifferentialFormats?.Descendants<S.Font>().Any(Has<S.Strike>) == true;
+
+        S.Font? FontOf(S.CellFormat style) => fonts.ElementAtOrDefault((int)(style.FontId?.Value ?? 0));
     }
+
+    /// <summary>Which cells a conditional format strikes depends on a formula.</summary>
+    public bool StrikesConditionally { get; }
 
     public bool IsBold(S.Cell cell) => StyleOf(cell).IsBold;
 
     public string Text(S.Cell cell)
     {
-        var value = cell.CellValue?.Text ?? "";
+        var (value, isStruck) = (cell.CellValue?.Text ?? "", StyleOf(cell).IsStruck);
         return cell.DataType?.InnerText switch
         {
-            "inlineStr" when cell.InlineString is { } text => RichText(text),
+            "inlineStr" when cell.InlineString is { } text => RichText(text, isStruck),
             _ when value.Length == 0 => "",
-            "s" => _sharedStrings.ElementAtOrDefault(int.Parse(value, CultureInfo.InvariantCulture))
-                ?? throw new UnreadableFileException($"damaged: cell {cell.CellReference} refers to a missing string"),
+            "s" => _sharedStrings.ElementAtOrDefault(int.Parse(value, CultureInfo.InvariantCulture)) is { Plain: not null } shared
+                ? isStruck ? shared.InStruckCell : shared.Plain
+                : throw new UnreadableFileException($"damaged: cell {cell.CellReference} refers to a missing string"),
+            _ when isStruck => "",
             "b" => value is "1" or "true" ? "TRUE" : "FALSE",
             "n" or null when double.TryParse(value, CultureInfo.InvariantCulture, out var number) => Format(number, StyleOf(cell).Format),
             "d" when StyleOf(cell).Format is { IsDateTimeFormat: true } format
@@ -51,7 +60,11 @@ internal sealed partial class ExcelCells
     private string Format(double number, NumberFormat? format) =>
         format?.Format(number, CultureInfo.InvariantCulture, _isDate1904).Trim() ?? number.ToString("G15", CultureInfo.InvariantCulture);
 
-    private (NumberFormat? Format, bool IsBold) StyleOf(S.Cell cell) => _styles.ElementAtOrDefault((int)(cell.StyleIndex?.Value ?? 0));
+    private (NumberFormat? Format, bool IsBold, bool IsStruck) StyleOf(S.Cell cell) =>
+        _styles.ElementAtOrDefault((int)(cell.StyleIndex?.Value ?? 0));
+
+    private static bool Has<T>(OpenXmlElement? font) where T : S.BooleanPropertyType =>
+        font?.GetFirstChild<T>() is { } property && (property.Val?.Value ?? true);
 
     private static NumberFormat? Parse(string? code) =>
         code?.ToUpperInvariant() is not (null or "GENERAL") && new NumberFormat(code) is { IsValid: true } format ? format : null;
@@ -82,9 +95,9 @@ internal sealed partial class ExcelCells
         _ => null,
     };
 
-    // Phonetic runs repeat Japanese text in another script.
-    private static string RichText(OpenXmlElement text) => string.Concat(text.Descendants<S.Text>()
-        .Where(t => t.Parent is not S.PhoneticRun)
+    // Phonetic runs repeat Japanese text in another script. A run's own font replaces that of its cell.
+    private static string RichText(OpenXmlElement text, bool isCellStruck) => string.Concat(text.Descendants<S.Text>()
+        .Where(t => t.Parent is not S.PhoneticRun && !(t.PreviousSibling() is S.RunProperties font ? Has<S.Strike>(font) : isCellStruck))
         .Select(t => t.PreviousSibling()?.GetFirstChild<S.VerticalTextAlignment>()?.Val?.InnerText == "superscript"
             ? TidyText.Superscript(Unescape(t.Text)) : Unescape(t.Text)));
 

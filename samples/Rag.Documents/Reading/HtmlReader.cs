@@ -9,7 +9,7 @@ namespace MiniMilvus.Rag.Reading;
 /// <summary>Reads HTML. The clean text is the visible text without navigation.</summary>
 internal static partial class HtmlReader
 {
-    public static DocumentView Read(string name, byte[] bytes, bool isXhtml)
+    public static DocumentView Read(string name, byte[] bytes, bool isXhtml, Func<string, string?>? readLinked = null)
     {
         var start = Encoding.Latin1.GetString(bytes.AsSpan(0, Math.Min(bytes.Length, 2048)));
         var declared = DeclaredEncoding().Match(start) is { Success: true } match ? match.Groups[1].Value : null;
@@ -19,10 +19,7 @@ internal static partial class HtmlReader
         var page = new HtmlParser(new HtmlParserOptions { IsKeepingSourceReferences = true }).ParseDocument(html);
         var document = new DocumentBuilder(name, source);
         document.SetTitle(page.Title);
-        if (page.Body is { } body)
-        {
-            new Walk(document, new HtmlSight(page)).Visit(body, TextBlockKind.Paragraph);
-        }
+        AddTo(document, page, new HtmlSight(page, readLinked), TextBlockKind.Paragraph, line: null);
         return document.Build();
     }
 
@@ -32,20 +29,26 @@ internal static partial class HtmlReader
     public static void AddTo(DocumentBuilder document, string html, TextBlockKind kind, int? line)
     {
         var page = new HtmlParser().ParseDocument(html);
+        AddTo(document, page, new HtmlSight(page, readLinked: null), kind, line);
+    }
+
+    private static void AddTo(DocumentBuilder document, IHtmlDocument page, HtmlSight sight, TextBlockKind kind, int? line)
+    {
+        document.Warn(sight.Warning);
         if (page.Body is { } body)
         {
-            new Walk(document, new HtmlSight(page), line).Visit(body, kind);
+            new Walk(document, sight, line).Visit(body, kind);
         }
     }
 
     [GeneratedRegex("""(?:charset|encoding)\s*=\s*["']?([\w-]+)""", RegexOptions.IgnoreCase)]
     private static partial Regex DeclaredEncoding();
 
-    [GeneratedRegex(@"<(?!(br|hr|p|t[dhr])\b)[A-Za-z][\w:]*(\s[^<>]*)?/>")]
+    [GeneratedRegex(@"<(?!(br|hr|link|p|t[dhr])\b)[A-Za-z][\w:]*(\s[^<>]*)?/>")]
     private static partial Regex EmptyElement();
 
     /// <summary>Collects inline text until a block begins or ends.</summary>
-    private sealed class Walk(DocumentBuilder document, HtmlSight sight, int? line = null)
+    private sealed class Walk(DocumentBuilder document, HtmlSight sight, int? line)
     {
         private readonly StringBuilder _text = new();
 

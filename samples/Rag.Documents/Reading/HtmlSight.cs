@@ -22,15 +22,21 @@ internal sealed partial class HtmlSight
 
     private static readonly string[] Opening = ["aria-controls", "data-bs-target", "data-target"];
 
-    private readonly HashSet<IElement> _openers;
+    private readonly HashSet<IElement> _openers, _hiddenBySheet;
     private readonly HashSet<string> _opened;
 
-    public HtmlSight(IParentNode page)
+    public HtmlSight(IParentNode page, Func<string, string?>? readLinked)
     {
+        _hiddenBySheet = HtmlStyles.HiddenIn(page, readLinked);
         _openers = [.. page.QuerySelectorAll(string.Join(", ", Opening.Select(name => $"[{name}]")))
             .Where(e => e.Closest("nav, header") is null)];
         _opened = [.. _openers.SelectMany(Targets)];
     }
+
+    /// <summary>A script may reveal such text, and this reader runs none.</summary>
+    public string? Warning => _hiddenBySheet.Any(e => IsUnseen(e) && e.TextContent.Any(char.IsLetterOrDigit)
+        && !Unseen.Contains(e.TagName) && !e.GetAncestors().OfType<IElement>().Any(IsUnseen))
+        ? "text that a style sheet hides or strikes is left out" : null;
 
     public static bool IsBlock(IElement element) => Blocks.Contains(element.TagName);
 
@@ -58,9 +64,9 @@ internal sealed partial class HtmlSight
 
     private static int LettersIn(string text) => text.Count(char.IsLetterOrDigit);
 
-    private static bool IsHidden(IElement element) =>
+    private bool IsHidden(IElement element) =>
         element.HasAttribute("hidden") || element.GetAttribute("role") is "dialog" or "alertdialog"
-        || HasStyle(element, "display:none") || HasStyle(element, "visibility:hidden") || HasStyle(element, "line-through");
+        || HtmlStyles.Hides(element.GetAttribute("style")) || _hiddenBySheet.Contains(element);
 
     private static bool HasStyle(IElement element, string style) => element.GetAttribute("style")
         ?.Replace(" ", "", StringComparison.Ordinal).Contains(style, StringComparison.OrdinalIgnoreCase) == true;

@@ -110,7 +110,7 @@ internal static partial class MailReader
                 break;
             case TextPart { FileName: null, IsHtml: true } page:
                 var html = TextOf(page);
-                document.Warning ??= html.Warning;
+                document.Warn(html.Warning);
                 HtmlReader.AddTo(document, html.Normalized, TextBlockKind.Paragraph, line: null);
                 break;
             case TextPart { FileName: null, IsPlain: true } text:

@@ -20,6 +20,9 @@ internal sealed class PdfForm(PdfDocument pdf)
                 _ => null,
             }).OfType<string>().Distinct();
 
+    public bool HasStrikeOut(Page page) =>
+        Items(Get(page.Dictionary, "Annots")).OfType<DictionaryToken>().Any(a => Text(Get(a, "Subtype")) == "StrikeOut");
+
     private static bool HasFlag(IToken? flags, int flag) => flags is NumericToken number && (number.Long & flag) != 0;
 
     private static string? Labeled(string? label, string? value) =>

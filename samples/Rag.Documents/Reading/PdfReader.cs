@@ -20,16 +20,18 @@ internal static partial class PdfReader
     {
         var document = new DocumentBuilder(name);
         using var pdf = Open(bytes);
-        var (form, pages, pictures) = (new PdfForm(pdf), new List<List<PdfLine>>(), new List<int>());
+        var (form, pages, pictures, struck) = (new PdfForm(pdf), new List<List<PdfLine>>(), new List<int>(), new List<int>());
         var extras = new List<(int BeforePage, int Page, TextBlockKind Kind, string Text)>();
         foreach (var page in pdf.GetPages())
         {
-            pages.Add(PdfLine.Of(page));
+            var strikes = new PdfStrikes(page, form);
+            pages.Add(PdfLine.Of(page, strikes));
+            struck.AddRange(strikes.HasFound ? [page.Number] : []);
             extras.AddRange(form.Values(page, pages[^1]).Select(value => (page.Number + 1, page.Number, TextBlockKind.TableRow, value)));
             pictures.AddRange(IsPicture(page) ? [page.Number] : []);
         }
-        document.Warning = pictures.Count == 0 ? null : $"text in pictures is not read: {pictures.Count} of {pages.Count} pages "
-            + $"may be scans (page {string.Join(", ", pictures.Take(PagesListed))}{(pictures.Count > PagesListed ? ", …" : "")})";
+        document.Warn(WithPages($"text in pictures is not read: {pictures.Count} of {pages.Count} pages may be scans", pictures));
+        document.Warn(WithPages("struck text is left out", struck));
         var bodySize = pages.Exists(p => p.Count > 0) ? BodySize([.. pages.SelectMany(PdfReadingOrder.Of)]) : 0;
         extras.AddRange(PdfRunningHeads.Extract(pages, HeadingSize * bodySize)
             .Select(head => (head.Line.Page + (head.IsHeader ? 0 : 1), head.Line.Page, TextBlockKind.Paragraph, head.Line.Text)));
@@ -42,7 +44,7 @@ internal static partial class PdfReader
             AddExtras(lines[at].Page);
             if (PdfTable.Read(lines, at) is { Rows.Count: > 0 } table)
             {
-                TableRows.AddTo(document, table.Rows);
+                TableRows.AddTo(document, [.. table.Rows.Where(row => TidyText.Clean(string.Concat(row.Cells)).Length > 0)]);
                 at = table.Next;
                 continue;
             }
@@ -65,6 +67,9 @@ internal static partial class PdfReader
             }
         }
     }
+
+    private static string? WithPages(string warning, List<int> pages) => pages.Count == 0 ? null
+        : $"{warning} (page {string.Join(", ", pages.Take(PagesListed))}{(pages.Count > PagesListed ? ", …" : "")})";
 
     /// <summary>A scanned page may still have a few words of text, such as a stamp or a page number.</summary>
     private static bool IsPicture(Page page) => page.NumberOfImages > 0 && page.Letters.Count < StampCharsMax

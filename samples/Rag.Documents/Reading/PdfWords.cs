@@ -16,12 +16,13 @@ internal static partial class PdfWords
     private const double SpaceEmMin = 0.12;
 
     /// <summary>The words of each writing direction, in content order and rotated upright. Overprinted glyphs count once.</summary>
-    public static IEnumerable<(int Angle, List<PdfCell> Words)> Of(Page page) => WithoutOverprints(page.Letters)
+    public static IEnumerable<(int Angle, List<PdfCell> Words)> Of(Page page, PdfStrikes strikes) => WithoutOverprints(page.Letters)
         .GroupWhile((marks, _) => RightToLeft.IsMark(marks[^1].Value)) // in visual order, a vowel mark precedes its letter
         .Select((glyphs, i) => (Letter: glyphs[^1], Text: string.Concat(glyphs.Select(g => RightToLeft.Visual(g.Value))), Order: i))
         .GroupWhile((_, next) => WidthOf(next.Letter) == 0) // an accent has no direction of its own
         .GroupBy(cluster => AngleOf(cluster[0].Letter), (angle, clusters) => (angle, NearestNeighbourWordExtractor.Instance
-            .GetWords([.. WithSuperscripts(clusters.SelectMany(c => c).Select(l => Upright(l.Letter, l.Text, angle, l.Order)))])
+            .GetWords([.. WithSuperscripts(
+                EraseStruck([.. clusters.SelectMany(c => c).Select(l => Upright(l.Letter, l.Text, angle, l.Order))], angle, strikes))])
             .SelectMany(Split).Select(ToCell).Where(word => !word.Text.All(IsSpaceOrAccent)).OrderBy(word => word.Order).ToList()));
 
     // PdfPig's DuplicateOverlappingTextProcessor misses narrow letters such as "i".
@@ -30,6 +31,13 @@ internal static partial class PdfWords
         var strips = letters.Index().ToLookup(l => (l.Item.Value, (int)l.Item.Location.X / 4));
         return letters.Where((l, i) => !Enumerable.Range(((int)l.Location.X / 4) - 1, 3).Any(x => strips[(l.Value, x)].Any(other =>
             other.Index < i && Distances.Euclidean(l.Location, other.Item.Location) < Math.Min(0.6 * WidthOf(l), 0.15 * l.PointSize))));
+    }
+
+    /// <summary>A gap would look like that between two columns, so a word joiner holds the place until the text is cleaned.</summary>
+    private static IEnumerable<Letter> EraseStruck(List<Letter> letters, int angle, PdfStrikes strikes)
+    {
+        var struck = strikes.Among(letters, angle);
+        return letters.Select(l => struck.Contains(l) && !l.Value.All(IsSpaceOrAccent) ? Upright(l, "\u2060", 0, l.TextSequence) : l);
     }
 
     /// <summary>A superscript is smaller than the text that it directly follows, and above its baseline.</summary>

@@ -15,6 +15,9 @@ internal static class WordReader
         using var word = WordprocessingDocument.Open(ZipPackage.Open(name, bytes), isEditable: false);
         var body = word.MainDocumentPart?.Document?.Body ?? throw new UnreadableFileException("damaged: a Word file without a body");
         var document = new DocumentBuilder(name);
+        var texts = word.MainDocumentPart.Parts.Select(p => p.OpenXmlPart)
+            .Where(p => p is HeaderPart or FooterPart or FootnotesPart or EndnotesPart).Select(p => p.RootElement).OfType<OpenXmlElement>();
+        WordText.ApplyStyles(word.MainDocumentPart.StyleDefinitionsPart?.Styles, texts.Append(body));
         WordNumbering.Annotate(word.MainDocumentPart, body);
         var margins = word.MainDocumentPart.HeaderParts.Concat<OpenXmlPart>(word.MainDocumentPart.FooterParts)
             .SelectMany(p => p.RootElement?.Descendants<W.Paragraph>() ?? []).Select(WordText.Of);

@@ -11,6 +11,28 @@ internal static class WordText
 
     public static bool IsCurrent(OpenXmlElement element) => !element.Ancestors().Any(IsRemoved);
 
+    /// <summary>Copies to each run the properties that affect its text from its character and paragraph styles.</summary>
+    public static void ApplyStyles(W.Styles? styles, IEnumerable<OpenXmlElement> parts)
+    {
+        const int basesMax = 32;
+        var byId = (styles?.Elements<W.Style>() ?? []).ToLookup(style => style.StyleId?.Value ?? "");
+        var inherited = byId.SelectMany(style => PropertiesOf(style.Key, basesMax), (style, property) => (style.Key, property))
+            .ToLookup(p => p.Key, p => p.property);
+        foreach (var run in inherited.Count == 0 ? [] : parts.SelectMany(part => part.Descendants<W.Run>()).ToList())
+        {
+            var paragraphStyle = run.Ancestors<W.Paragraph>().FirstOrDefault()?.ParagraphProperties?.ParagraphStyleId?.Val?.Value;
+            foreach (var property in inherited[run.RunProperties?.RunStyle?.Val?.Value ?? ""].Concat(inherited[paragraphStyle ?? ""])
+                .Where(property => run.RunProperties?.Any(own => own.GetType() == property.GetType()) != true))
+            {
+                (run.RunProperties ??= new()).AppendChild(property.CloneNode(deep: false));
+            }
+        }
+
+        IEnumerable<OpenXmlElement> PropertiesOf(string? id, int bases) => id is null || bases < 0 ? [] : byId[id].Take(1).SelectMany(s =>
+            (s.StyleRunProperties?.Where(p => p is W.Vanish or W.Strike or W.DoubleStrike or W.VerticalTextAlignment) ?? [])
+            .Concat(PropertiesOf(s.BasedOn?.Val?.Value, bases - 1)));
+    }
+
     private static bool IsRemoved(OpenXmlElement element) =>
         element is W.DeletedRun or W.MoveFromRun || (element as W.TableRow)?.TableRowProperties?.GetFirstChild<W.Deleted>() is not null
         || (element is W.Run or M.Run && element.GetFirstChild<W.RunProperties>()?.Any(IsHiding) == true);
@@ -28,7 +50,8 @@ internal static class WordText
         W.TabChar or W.PositionalTab or W.CarriageReturn or W.Break => " ",
         W.NoBreakHyphen => "-",
         W.SymbolChar => "\uFFFD", // The code depends on the font, but dropping it would turn 5 µg into 5 g.
-        W.Run run when run.RunProperties?.VerticalTextAlignment?.Val?.InnerText == "superscript" => TidyText.Superscript(Children(run)),
+        W.Run run when run.RunProperties?.GetFirstChild<W.VerticalTextAlignment>()?.Val?.InnerText == "superscript" =>
+            TidyText.Superscript(Children(run)),
         M.Fraction fraction => $" {Operand(fraction.Numerator)}/{Operand(fraction.Denominator)} ",
         M.SuperArgument or M.SubArgument or M.Limit when Operand(element) is { Length: > 0 } script =>
             (element is M.SuperArgument ? "^" : "_") + script + " ",

@@ -1,3 +1,4 @@
+using MiniMilvus.Rag.Reading;
 using static MiniMilvus.Rag.Tests.Reading.ZipSamples;
 
 namespace MiniMilvus.Rag.Tests.Reading;
@@ -6,11 +7,11 @@ public sealed class ExcelTests
 {
     private const string Namespaces = $"xmlns='{Schemas}/spreadsheetml/2006/main' xmlns:r='{RelationshipNamespace}'";
 
-    // Cell styles: 1 bold, 2 date, 3 percent, 4 currency, 5 time, 6 duration.
+    // Cell styles: 1 bold, 2 date, 3 percent, 4 currency, 5 time, 6 duration, 7 struck.
     private const string Styles = """
-        <numFmts><numFmt numFmtId='164' formatCode='#,##0.00\ "€"'/></numFmts><fonts><font/><font><b/></font></fonts>
+        <numFmts><numFmt numFmtId='164' formatCode='#,##0.00\ "€"'/></numFmts><fonts><font/><font><b/></font><font><strike/></font></fonts>
         <cellXfs><xf/><xf fontId='1'/><xf numFmtId='14'/><xf numFmtId='9'/><xf numFmtId='164'/><xf numFmtId='20'/><xf numFmtId='46'/>
-        </cellXfs>
+        <xf fontId='2'/></cellXfs>
         """;
 
     [Theory]
@@ -23,6 +24,9 @@ public sealed class ExcelTests
     [InlineData("<c s='6'><v>1.5</v></c>", "36:00:00")]
     [InlineData("<c><v>0.30000000000000004</v></c>", "0.3")]
     [InlineData("<c t='inlineStr'><is><r><t>10</t></r><r><rPr><vertAlign val='superscript'/></rPr><t>5</t></r></is></c>", "10⁵")]
+    [InlineData("<c s='7'><v>59</v></c><c s='7' t='s'><v>0</v></c><c><v>49</v></c>", "49")]
+    [InlineData("<c t='inlineStr'><is><r><rPr><strike/></rPr><t>59</t></r><r><t>49</t></r></is></c>", "49")]
+    [InlineData("<c s='7' t='inlineStr'><is><r><t>59</t></r><r><rPr><b/></rPr><t>49</t></r></is></c>", "49")]
     [InlineData("<c t='b'><v>1</v></c>", "TRUE")]
     [InlineData("<c t='str'><f>A9</f><v>two_x000D_lines</v></c>", "two lines")]
     [InlineData("<c t='e'><f>1/0</f><v>#DIV/0!</v></c>", "#DIV/0!")]
@@ -65,6 +69,25 @@ public sealed class ExcelTests
         Assert.Equal("without text", Reason("a.xlsx", Workbook("")));
     }
 
+    [Theory]
+    [InlineData("hidden='1'", "", "", "Fees 49")]
+    [InlineData("hidden='1' outlineLevel='1'", "", "", "Fees 59 49")]
+    [InlineData("hidden='1'", "", "<autoFilter ref='A1:B2'><filterColumn colId='0'/></autoFilter>", "Fees 59 49")]
+    [InlineData("", "<cols><col min='1' max='1' hidden='1'/></cols>", "", "Fees 49")]
+    [InlineData("", "<cols><col min='3' max='16384' hidden='1'/></cols>", "", "Fees 59 49")]
+    public void Hidden_cells_are_left_out_unless_filtered_or_grouped(string attributes, string before, string after, string expected)
+    {
+        var rows = Row(1, "59").Replace("<row", $"<row {attributes}", StringComparison.Ordinal) + Row(2, "", "49");
+        var sheet = DocumentReader.Read("a.xlsx", Workbook(rows, after, before: before));
+        Assert.Equal(expected, sheet.CleanText.Replace('\n', ' '));
+        Assert.Equal(expected == "Fees 49" ? "hidden rows and columns are left out" : null, sheet.Warning);
+    }
+
+    [Fact]
+    public void Conditional_strike_gives_a_warning() => Assert.Equal(
+        "cells that a conditional format strikes are read like any other",
+        DocumentReader.Read("a.xlsx", Workbook(Row(1, "x"), styles: "<dxfs><dxf><font><strike/></font></dxf></dxfs>")).Warning);
+
     private static string Row(int number, params string[] cells) => $"<row r='{number}'>"
         + string.Concat(cells.Select((c, i) => c.Length == 0 ? "" : $"<c r='{"ABC"[i]}{number}' t='inlineStr'><is><t>{c}</t></is></c>"))
         + "</row>";
@@ -72,15 +95,16 @@ public sealed class ExcelTests
     private static string Bold(string row) => row.Replace("<c ", "<c s='1' ", StringComparison.Ordinal);
 
     /// <summary>Its last relationship refers to a part that does not exist, as in files written by R's openxlsx.</summary>
-    private static byte[] Workbook(string rows, string after = "", string properties = "", string sheet = "") => Office(
+    private static byte[] Workbook(
+        string rows, string after = "", string properties = "", string sheet = "", string before = "", string styles = "") => Office(
         ("xl/book.xml", "spreadsheetml.sheet.main",
             $"<workbook {Namespaces}>{properties}<sheets><sheet name='Fees' sheetId='2' r:id='r1'/>{sheet}</sheets></workbook>"),
         ("xl/_rels/book.xml.rels", null, Relationships(
             ("worksheet", "1.xml"), ("worksheet", "2.xml"), ("styles", "styles.xml"), ("sharedStrings", "/xl/strings.xml"),
             ("worksheet", "missing.xml"))),
         ("xl/1.xml", "spreadsheetml.worksheet", $"<worksheet {Namespaces}><sheetData>{Row(1, "second")}</sheetData></worksheet>"),
-        ("xl/2.xml", "spreadsheetml.worksheet", $"<worksheet {Namespaces}><sheetData>{rows}</sheetData>{after}</worksheet>"),
-        ("xl/styles.xml", "spreadsheetml.styles", $"<styleSheet {Namespaces}>{Styles}</styleSheet>"),
+        ("xl/2.xml", "spreadsheetml.worksheet", $"<worksheet {Namespaces}>{before}<sheetData>{rows}</sheetData>{after}</worksheet>"),
+        ("xl/styles.xml", "spreadsheetml.styles", $"<styleSheet {Namespaces}>{Styles}{styles}</styleSheet>"),
         ("xl/strings.xml", "spreadsheetml.sharedStrings",
             $"<sst {Namespaces}><si><r><t>Boat s</t></r><r><t>hed</t></r><rPh sb='0' eb='1'><t>ボート</t></rPh></si></sst>"));
 }

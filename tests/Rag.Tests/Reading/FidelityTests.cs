@@ -31,6 +31,21 @@ public sealed class FidelityTests
     public void Markup_is_removed_without_changing_the_meaning(string name, string text, string expected) =>
         Assert.Equal(expected, DocumentReader.Read(name, Encoding.UTF8.GetBytes(text)).CleanText);
 
+    [Theory]
+    [InlineData(".old { display: none }", "$49")]
+    [InlineData("/* } */ @import 'a.css'; i, p > .old{ text-decoration-line : line-through !important }", "$49")]
+    [InlineData(".old { visibility: hidden } .price { display: inline }", "$49")]
+    [InlineData(".old { display: none } .open .old { display: inline }", "$59 $49")]
+    [InlineData(".old { display: none } @media (min-width: 40em) { .old { display: inline } }", "$59 $49")]
+    [InlineData("@media print { .old { display: none } }", "$59 $49")]
+    [InlineData(".old:before, .old::marker, .old:hover, body, [[ { display: none } .old { backface-visibility: hidden }", "$59 $49")]
+    public void Style_sheet_hides_text_unless_another_rule_reveals_it(string css, string expected)
+    {
+        var page = DocumentReader.Read("a.html", Encoding.UTF8.GetBytes($"<style>{css}</style><p><b class='price old'>$59</b> $49"));
+        Assert.Equal(expected, page.CleanText);
+        Assert.Equal(expected == "$49" ? "text that a style sheet hides or strikes is left out" : null, page.Warning);
+    }
+
     [Theory, InlineData("<p>Shares<p>at par"), InlineData("Shares<ul><li>at par</ul>")]
     public void Html_table_keeps_its_rows_if_a_cell_has_several_blocks(string cell) => Assert.Equal(
         ["TableRow : Item: Cash; 2024: 5,993", "TableRow : Item: Shares at par; 2024: 219"],
@@ -40,6 +55,8 @@ public sealed class FidelityTests
     [InlineData("<r><rPr><vertAlign w:val='superscript'/></rPr><t>5</t></r>", "10⁵")]
     [InlineData("<r><rPr><strike/></rPr><t>5</t></r><r><rPr><dstrike/></rPr><t>6</t></r>", "10")]
     [InlineData("<r><rPr><vanish/></rPr><t>5</t></r><r><rPr><strike w:val='0'/></rPr><t>6</t></r>", "106")]
+    [InlineData("<r><rPr><rStyle w:val='Old'/></rPr><t>5</t></r><r><rPr><rStyle w:val='Old'/><strike w:val='0'/></rPr><t>6</t></r>", "106")]
+    [InlineData("</p><p><pPr><pStyle w:val='Older'/></pPr><r><t>5</t></r>", "10")]
     [InlineData("<moveFrom><r><t>5</t></r></moveFrom><moveTo><r><t>6</t></r></moveTo>", "106")]
     [InlineData("<r><sym w:font='Symbol' w:char='F06D'/><t>g</t></r>", "10\uFFFDg")]
     [InlineData("<m:oMath><m:f><m:num>[a+b]</m:num><m:den>[2]</m:den></m:f></m:oMath>", "10 (a+b)/2")]
@@ -62,6 +79,23 @@ public sealed class FidelityTests
         isPicture ? "text in pictures is not read: 1 of 2 pages may be scans (page 2)" : null,
         DocumentReader.Read("a.pdf", Pdf([Words, page])).Warning);
 
+    // "next" spans x = 97.3 to 116.2, on the baseline y = 700.
+    [Theory]
+    [InlineData("97 703 m 116 703 l S", "", true)]
+    [InlineData("97 702.5 19 0.6 re f", "", true)]
+    [InlineData("", "<</Subtype/StrikeOut/Rect[50 690 200 720]/QuadPoints[97 709 116 709 97 698 116 698]>>", true)]
+    [InlineData("", "<</Subtype/Highlight/Rect[97 698 116 709]/QuadPoints[97 709 116 709 97 698 116 698]>>", false)]
+    [InlineData("97 699 m 116 699 l S", "", false)]
+    [InlineData("97 698 19 11 re f", "", false)]
+    [InlineData("40 703 m 300 703 l S", "", false)]
+    [InlineData("97 703 m 103 703 l S", "", false)]
+    public void Struck_pdf_text_is_left_out_with_a_warning(string drawing, string annotation, bool isStruck)
+    {
+        var pdf = DocumentReader.Read("a.pdf", Pdf([Words + drawing], annotations: annotation));
+        Assert.Equal(isStruck ? "See the page." : "See the next page.", pdf.CleanText);
+        Assert.Equal(isStruck ? "struck text is left out (page 1)" : null, pdf.Warning);
+    }
+
     [Theory, InlineData("CMBX10", "Heading"), InlineData("NimbusRomNo9L-Medi", "Heading"), InlineData("Roboto-Medium", "Paragraph")]
     public void Bold_fonts_of_tex_make_headings(string font, string kind) =>
         Assert.Equal($"{kind} 1: ABBA", Blocks("a.pdf", Pdf(["BT /G 10 Tf 60 730 Td (ABBA) Tj ET " + Words], font))[0]);
@@ -70,12 +104,14 @@ public sealed class FidelityTests
 
     private static string Word(string body, string header = "") => DocumentReader.Read("a.docx", Office(
         ("d.xml", "wordprocessingml.document.main", $"<document {Namespaces}><body>{body}</body></document>"),
-        ("_rels/d.xml.rels", null, Relationships(("header", "1.xml"), ("header", "2.xml"))),
+        ("_rels/d.xml.rels", null, Relationships(("header", "1.xml"), ("header", "2.xml"), ("styles", "s.xml"))),
+        ("s.xml", "wordprocessingml.styles", $"<styles {Namespaces}><style w:styleId='Old'><rPr><strike/></rPr></style>"
+            + "<style w:styleId='Older'><basedOn w:val='Old'/></style><style w:styleId='Loop'><basedOn w:val='Loop'/></style></styles>"),
         ("1.xml", "wordprocessingml.header", $"<hdr {Namespaces}>{header}</hdr>"),
         ("2.xml", "wordprocessingml.header", $"<hdr {Namespaces}>{header}</hdr>"))).Text;
 
     /// <param name="pages">Content streams, in which F is Helvetica, G the named font and I an image.</param>
-    private static byte[] Pdf(string[] pages, string font = "Helvetica")
+    private static byte[] Pdf(string[] pages, string font = "Helvetica", string annotations = "")
     {
         var named = $"<</Type/Font/Subtype/Type1/BaseFont/{font}/Encoding/WinAnsiEncoding/FirstChar 65/LastChar 66/Widths[600 600]"
             + $"/FontDescriptor<</Type/FontDescriptor/FontName/{font}/Flags 32/FontBBox[0 0 600 700]>>>>";
@@ -87,7 +123,7 @@ public sealed class FidelityTests
             "<</Type/XObject/Subtype/Image/Width 2/Height 2/ColorSpace/DeviceGray/BitsPerComponent 8/Length 4>>\nstream\nzAAz\nendstream",
             .. pages.SelectMany((page, i) => (string[])
             [
-                $"<</Type/Page/Parent 2 0 R/MediaBox[0 0 612 792]/Contents {6 + (2 * i)} 0 R"
+                $"<</Type/Page/Parent 2 0 R/MediaBox[0 0 612 792]/Contents {6 + (2 * i)} 0 R/Annots[{annotations}]"
                 + $"/Resources<</Font<</F 3 0 R/G {named}>>/XObject<</I 4 0 R>>>>>>",
                 $"<</Length {page.Length}>>\nstream\n{page}\nendstream",
             ]),

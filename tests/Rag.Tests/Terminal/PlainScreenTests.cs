@@ -21,6 +21,15 @@ public sealed class PlainScreenTests
     }
 
     [Fact]
+    public void Files_with_the_same_warning_share_a_line()
+    {
+        using var written = new StringWriter { NewLine = "\n" };
+        new PlainScreen(written, TextReader.Null).Show(
+            new Source("s", "N", null, true, [new("a.pdf", 1, null, "scanned"), new("b.pdf", 1, null), new("c.pdf", 1, null, "scanned")]));
+        Assert.EndsWith("\nWarning  a.pdf, c.pdf: scanned\n", written.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Written_answer_is_printed_while_it_arrives_and_only_once()
     {
         using var written = new StringWriter { NewLine = "\n" };
