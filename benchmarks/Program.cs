@@ -22,7 +22,7 @@ using MiniMilvus.Benchmarks.Wal;
 using MiniMilvus.Storage.Objects;
 
 // dotnet run -c Release --project benchmarks -- NAME [--json] [--server FILE], with one of these names:
-//   headline [passages|pgvector] [--tables]
+//   headline [servers|passages|pgvector] [--tables]
 //   passages [rows] [--phases load,rest,replace,pause,restart,uncached] [--pause SECONDS] | passages [rows] --peers [--rounds N]
 //   ingest [--before OTHER/minimilvus.dll]
 //   strong [--before OTHER/minimilvus.dll]

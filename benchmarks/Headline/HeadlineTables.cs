@@ -90,7 +90,7 @@ internal static partial class HeadlineTables
 
     public static string[] CommandsOf(string suite) => SuiteOf(suite) == suite
         ? [.. s_rows.Where(row => SuiteOf(row.Table) == suite).Select(row => row.Command).Distinct()]
-        : throw new ArgumentException($"headline: expected passages, pgvector or no name, found '{suite}'");
+        : throw new ArgumentException($"headline: expected servers, passages, pgvector or no name, found '{suite}'");
 
     public static void Write(string suite, string origin, ILookup<string, Measurement> results)
     {
@@ -109,8 +109,13 @@ internal static partial class HeadlineTables
         };
     }
 
-    /// <summary>The tables of large collections take long, so each is measured and stored separately.</summary>
-    private static string SuiteOf(string marker) => marker.Split('_')[0] is ("passages" or "pgvector") and var suite ? suite : Main;
+    /// <summary>Tables that take long, and those that the README repeats, are measured and stored separately.</summary>
+    private static string SuiteOf(string marker) => marker.Split('_')[0] switch
+    {
+        ("passages" or "pgvector" or "servers") and var suite => suite,
+        "documents" => "servers",
+        _ => Main,
+    };
 
     private static Row Request(string name, string label) =>
         new("passages", Passages, $"rest, {name}: CPU", label, "after replacements", $"after changes, {name}: CPU");
