@@ -47,6 +47,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         IEnumerable<DocumentId>? files = null)
     {
         CheckLength(text);
+        using var pause = embedder.Background.Pause();
         var (start, embedding, searching) = (Stopwatch.GetTimestamp(), TimeSpan.Zero, TimeSpan.Zero);
         var (searched, failure) = (sources.Prepend("").ToList(), (string?)null);
         var (reading, isFollowUp) = await FollowUp.ResolveAsync(text, earlier?.Subject ?? "", RetrieveAsync);
@@ -130,6 +131,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         Action<string>? onKeywordsOnly = null)
     {
         CheckSearch(query, limit);
+        using var pause = embedder.Background.Pause();
         var vector = await EmbedAsync(query, store, onKeywordsOnly, ct);
         return await store.FindAsync(
             vector, Question.SearchTextOf(query), sources, limit, ct, condition, !vector.Span.ContainsAnyExcept(0));

@@ -28,6 +28,8 @@ internal sealed record Embedder(
     /// <summary>Models such as E5 and nomic-embed-text are trained with a different prefix for each kind of text.</summary>
     public (string Query, string Passage) Prefixes { get; init; } = ("", "");
 
+    public BackgroundOptions Background { get; init; } = new();
+
     /// <summary>The sentence model that comes with the program.</summary>
     public static Embedder BuiltIn(int cores) => new(
         new MiniLmEmbeddingGenerator(cores, isQuantized: true), MiniLmEmbeddingGenerator.Dimension, BuiltInHash,
@@ -52,18 +54,20 @@ internal sealed record Embedder(
 
     /// <summary>Embeds a query.</summary>
     public async Task<ReadOnlyMemory<float>> EmbedAsync(string text, CancellationToken ct) =>
-        (await GenerateAsync([Prefixes.Query + text], ct))[0];
+        (await GenerateAsync([Prefixes.Query + text], options: null, ct))[0];
 
     /// <summary>Embeds text of documents.</summary>
-    public async Task<IReadOnlyList<ReadOnlyMemory<float>>> EmbedAsync(IEnumerable<string> texts, CancellationToken ct) =>
-        texts.Select(text => Prefixes.Passage + text).ToList() is [_, ..] all ? await GenerateAsync(all, ct) : [];
+    public async Task<IReadOnlyList<ReadOnlyMemory<float>>> EmbedAsync(
+        IEnumerable<string> texts, CancellationToken ct, bool isBackground = false) =>
+        texts.Select(text => Prefixes.Passage + text).ToList() is [_, ..] all
+            ? await GenerateAsync(all, isBackground ? Background : null, ct) : [];
 
     public void Dispose() => Generator.Dispose();
 
     /// <summary>The probe follows the texts, because the endpoint can be restarted with another model while this program runs.</summary>
-    private async Task<List<ReadOnlyMemory<float>>> GenerateAsync(List<string> texts, CancellationToken ct)
+    private async Task<List<ReadOnlyMemory<float>>> GenerateAsync(List<string> texts, BackgroundOptions? options, CancellationToken ct)
     {
-        var vectors = await Generator.GenerateAsync(Probe is null ? texts : [.. texts, ModelProbe.Text], cancellationToken: ct);
+        var vectors = await Generator.GenerateAsync(Probe is null ? texts : [.. texts, ModelProbe.Text], options, ct);
         return Probe is null || (vectors[^1].Vector.Length == Dimension && Probe.Matches(new ModelProbe(vectors[^1].Vector)))
             ? [.. vectors.Take(texts.Count).Select(embedding => embedding.Vector)]
             : throw MiniMilvusException.Unavailable(

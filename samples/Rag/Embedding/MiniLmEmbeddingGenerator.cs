@@ -38,14 +38,14 @@ internal sealed class MiniLmEmbeddingGenerator : IEmbeddingGenerator<string, Emb
         var english = values.AsParallel().AsOrdered().WithDegreeOfParallelism(_cores)
             .Select(v => Letters.Fold(GermanGlossary.ToEnglish(v))).ToArray();
         return Task.FromResult(new GeneratedEmbeddings<Embedding<float>>(
-            Embed(english, cancellationToken).Select(v => new Embedding<float>(v) { ModelId = ModelName })));
+            Embed(english, options as BackgroundOptions, cancellationToken).Select(v => new Embedding<float>(v) { ModelId = ModelName })));
     }
 
     /// <summary>Takes texts as they are: in English, in lower case and without accents.</summary>
-    public float[][] EmbedEnglish(IReadOnlyList<string> english) => Embed(english, CancellationToken.None);
+    public float[][] EmbedEnglish(IReadOnlyList<string> english) => Embed(english, background: null, CancellationToken.None);
 
-    private float[][] Embed(IReadOnlyList<string> english, CancellationToken ct) =>
-        _session.Run([.. english.Select(Tokens)], Mean, kinds: null, ct);
+    private float[][] Embed(IReadOnlyList<string> english, BackgroundOptions? background, CancellationToken ct) =>
+        _session.Run([.. english.Select(Tokens)], Mean, kinds: null, ct, background);
 
     public object? GetService(Type serviceType, object? serviceKey = null) =>
         serviceKey is not null ? null

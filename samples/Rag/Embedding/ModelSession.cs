@@ -74,12 +74,14 @@ internal sealed class ModelSession : IDisposable
     /// <param name="kinds">Of the pieces of a text, if they are not all of the first.</param>
     /// <returns>What was read, in the order of the texts.</returns>
     public T[] Run<T>(
-        IReadOnlyList<IReadOnlyList<int>> texts, Func<ReadOnlySpan<float>, T> read, Func<int, int[]>? kinds, CancellationToken ct)
+        IReadOnlyList<IReadOnlyList<int>> texts, Func<ReadOnlySpan<float>, T> read, Func<int, int[]>? kinds, CancellationToken ct,
+        BackgroundOptions? background = null)
     {
         var results = new T[texts.Count];
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = _cores, CancellationToken = ct };
         Parallel.ForEach(Partitioner.Create(Batches(texts), EnumerablePartitionerOptions.NoBuffering), parallel, batch =>
         {
+            background?.WaitWhilePaused();
             var floats = texts[batch[0]].Count * Width;
             var pieces = new float[batch.Length * floats];
             for (var row = 0; row < batch.Length; row++)

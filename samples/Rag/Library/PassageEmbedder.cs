@@ -17,7 +17,8 @@ internal sealed class PassageEmbedder(Embedder embedder, KeptVectors? kept = nul
     {
         var texts = passages.Select(TextOf).ToList();
         var known = kept is null ? [] : await kept.FindAsync(texts, ct);
-        var fresh = new Queue<ReadOnlyMemory<float>>(await embedder.EmbedAsync(texts.Where(text => !known.ContainsKey(text)), ct));
+        var fresh = new Queue<ReadOnlyMemory<float>>(
+            await embedder.EmbedAsync(texts.Where(text => !known.ContainsKey(text)), ct, isBackground: true));
         return [.. passages.Zip(texts, (p, text) => new EmbeddedPassage(p, known.TryGetValue(text, out var old) ? old : fresh.Dequeue()))];
     }
 
