@@ -20,13 +20,24 @@ internal static partial class HtmlStyles
             .OfType<string>().SelectMany(Rules).ToList();
         var shown = rules.Where(rule => Shows().IsMatch(rule.Style) && !Hides(rule.Style))
             .SelectMany(rule => Subject(rule.Selector)).ToHashSet();
-        var selectors = rules.Where(rule => !rule.IsConditional && Hides(rule.Style) && !shown.IsSupersetOf(Subject(rule.Selector)))
-            .Select(rule => rule.Selector).Distinct().Select(new CssSelectorParser().ParseSelector).OfType<ISelector>().ToList();
-        return selectors.Count == 0 ? [] : [.. page.QuerySelectorAll("body *")
-            .Where(e => selectors.Exists(selector => selector.Match(e, null)) && !Shows().IsMatch(e.GetAttribute("style") ?? ""))];
+        return
+        [
+            .. Matching((_, style) => Strikes(style)),
+            .. Matching((selector, style) => Hiding().IsMatch(style) && !shown.IsSupersetOf(Subject(selector)))
+                .Where(e => !Shows().IsMatch(e.GetAttribute("style") ?? "")),
+        ];
+
+        IEnumerable<IElement> Matching(Func<string, string, bool> isWanted)
+        {
+            var selectors = rules.Where(rule => !rule.IsConditional && isWanted(rule.Selector, rule.Style))
+                .Select(rule => rule.Selector).Distinct().Select(new CssSelectorParser().ParseSelector).OfType<ISelector>().ToList();
+            return selectors.Count == 0 ? [] : page.QuerySelectorAll("body *").Where(e => selectors.Exists(s => s.Match(e, null)));
+        }
     }
 
-    public static bool Hides(string? style) => style is not null && Hiding().IsMatch(style);
+    public static bool Hides(string? style) => style is not null && (Hiding().IsMatch(style) || Strikes(style));
+
+    private static bool Strikes(string style) => style.Contains("line-through", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>One rule for each selector of a list. Pseudo-elements are skipped, because they are not part of the text.</summary>
     private static IEnumerable<(string Selector, string Style, bool IsConditional)> Rules(string sheet)
@@ -37,7 +48,7 @@ internal static partial class HtmlStyles
             depth = Math.Max(0, depth + (pieces[i] == "{" ? 1 : -1));
             if (pieces[i] == "{" && pieces.ElementAtOrDefault(i + 2) == "}")
             {
-                foreach (var selector in pieces[i - 1].Split(';')[^1].Split(',').Where(s => !PseudoElement().IsMatch(s)))
+                foreach (var selector in ListComma().Split(pieces[i - 1].Split(';')[^1]).Where(s => !PseudoElement().IsMatch(s)))
                 {
                     yield return (selector.Trim(), pieces[i + 1], depth > 1);
                 }
@@ -47,9 +58,9 @@ internal static partial class HtmlStyles
 
     /// <summary>The classes and IDs that the styled element must have, or else its tag and attributes.</summary>
     private static string[] Subject(string selector) => selector.Split([' ', '\n', '\t', '>', '+', '~'])[^1] is var last
-        && ClassOrId().Matches(last) is { Count: > 0 } names ? [.. names.Select(name => name.Value)] : [selector];
+        && ClassOrId().Matches(last) is { Count: > 0 } names ? [.. names.Select(name => name.Value)] : [last];
 
-    [GeneratedRegex(@"(?<![\w-])(display\s*:\s*none|visibility\s*:\s*hidden|line-through)", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"(?<![\w-])(display\s*:\s*none|visibility\s*:\s*hidden)", RegexOptions.IgnoreCase)]
     private static partial Regex Hiding();
 
     [GeneratedRegex(@"(?<![\w-])(display\s*:(?!\s*none)|visibility\s*:\s*visible)", RegexOptions.IgnoreCase)]
@@ -60,6 +71,9 @@ internal static partial class HtmlStyles
 
     [GeneratedRegex("([{}])")]
     private static partial Regex Brace();
+
+    [GeneratedRegex(@",(?![^(]{0,1000}\))")]
+    private static partial Regex ListComma();
 
     [GeneratedRegex("::|:(before|after|first-l)")]
     private static partial Regex PseudoElement();
