@@ -7,6 +7,8 @@ using MiniMilvus.Host.Security;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Which password opens a server, how a lost one is replaced, and what a failed login leaves behind.</summary>
+[CollectionDefinition(nameof(RootPasswordTests), DisableParallelization = true)] // Meters are global to the process.
+[Collection(nameof(RootPasswordTests))]
 public sealed class RootPasswordTests : IAsyncLifetime
 {
     private const string Configured = "the configured one", Chosen = "the chosen one";
