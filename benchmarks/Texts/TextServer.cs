@@ -34,6 +34,7 @@ internal sealed class TextServer(ServerProcess process) : IAsyncDisposable
         return new SearchRequest
         {
             CollectionName = Collection, Dsl = filter, DslType = DslType.BoolExprV1, ConsistencyLevel = ConsistencyLevel.Bounded,
+            GuaranteeTimestamp = 2, // Without it, the level counts as not named.
             PlaceholderGroup = new PlaceholderGroup { Placeholders = { value } }.ToByteString(),
             SearchParams = { Pair("topk", $"{K}"), Pair("anns_field", field), Pair("params", "{}") },
         };

@@ -60,8 +60,7 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
             {
                 Schema when _isCopying => CreateCopyAsync(change.Schema!, ct),
                 Schema => AddFieldsAsync(change.Schema!, ct),
-                Insert => InsertAsync(key, change.Fields, partition, ct),
-                Upsert => _copy.UpsertAsync(change.Fields, partition, ct),
+                Insert or Upsert => _copy.UpsertAsync(change.Fields, partition, ct),
                 Delete => DeleteAsync(key, (object?)change.Keys.LongIds ?? change.Keys.StringIds!, partition, ct),
                 CreatePartition => _copy.CreatePartitionAsync(change.Partition!, ct),
                 DropPartition => _copy.DropPartitionAsync(change.Partition!, ct),
@@ -110,14 +109,6 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
         {
             await _copy.AddFieldAsync(field, ct);
         }
-    }
-
-    /// <summary>The delete makes the insert repeatable. An upsert would reject a batch that contains a key twice.</summary>
-    private async Task InsertAsync(string key, IReadOnlyList<FieldData> rows, string? partition, CancellationToken ct)
-    {
-        var keys = rows.Single(f => f.FieldName == key);
-        await DeleteAsync(key, keys is FieldData<long> numbers ? numbers.Data : ((FieldData<string>)keys).Data, partition, ct);
-        await _copy.InsertAsync(rows, partition, ct);
     }
 
     private Task<MutationResult> DeleteAsync(string key, object keys, string? partition, CancellationToken ct) =>

@@ -6,6 +6,7 @@ using MiniMilvus.Proxy.Import;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Proxy;
 
@@ -16,6 +17,7 @@ public sealed record ProxyDependencies(
     AccessControl Access,
     IStreamingClient Streaming,
     IQueryRouter QueryNodes,
+    IObjectStore Files,
     TimeProvider Time,
     IStationSink Stations,
     ILoggerFactory Loggers,
@@ -23,6 +25,9 @@ public sealed record ProxyDependencies(
 {
     /// <summary>Reads the cluster version, on which idempotency keys depend. Null = every process is of this release.</summary>
     public Func<CancellationToken, ValueTask<int?>>? ReadClusterVersion { get; init; }
+
+    /// <summary>Reads the deployment's random id, which keeps its generated keys apart from those of others.</summary>
+    public required Func<CancellationToken, ValueTask<string?>> ReadDeploymentId { get; init; }
 
     /// <summary>Null = imports are refused.</summary>
     public ImportPlace? Imports { get; init; }

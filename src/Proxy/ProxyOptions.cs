@@ -78,9 +78,6 @@ public sealed record ProxyOptions
     /// time. Each has its own part of the partition.</summary>
     internal TimeSpan ImportKeepInterval { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long an import waits until its rows are in files.</summary>
-    internal TimeSpan ImportSealWait { get; init; } = TimeSpan.FromMinutes(1);
-
     /// <summary>How often an import is begun at most.</summary>
     internal int ImportAttemptsMax { get; init; } = 10;
 

@@ -7,6 +7,7 @@ using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Idempotency;
 using MiniMilvus.Proxy.Import;
 using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Search;
@@ -19,19 +20,23 @@ internal static class ProxyServices
 {
     public static ProxyHandlers Compose(ProxyDependencies given, ProxyMetrics metrics)
     {
-        var (coordinator, streaming, options, time) = (given.Coordinator, given.Streaming, given.Options, given.Time);
+        var (coordinator, options, time) = (given.Coordinator, given.Options, given.Time);
         var catalog = new Catalog(coordinator, given.Catalog, options, time);
         var floors = new ReadFloors(given.Catalog);
-        var reader = new QueryFanOut(given.QueryNodes, streaming, floors, options, time, given.Loggers.CreateLogger<QueryFanOut>());
+        var reader = new QueryFanOut(given.QueryNodes, given.Streaming, floors, options, time, given.Loggers.CreateLogger<QueryFanOut>());
+        var streaming = new RecordingStreamingClient(given.Streaming, reader.RecordWrite);
         var timestamps = new ReadTimestampResolver(coordinator, reader, floors, options, time);
         var retriever = new Retriever(reader);
         var planner = new SearchPlanner(options);
         var searcher = new Searcher(reader, metrics, given.Stations);
         var grouped = new GroupedSearcher(searcher, options);
         var rowRouter = new RowRouter(options, new VectorNarrower(given.ReadClusterVersion));
-        var writer = new ShardWriter(streaming, catalog);
-        var optimisticWriter = new OptimisticWriter(streaming, catalog, options, time);
-        var (keys, locks) = (new KeyGenerator(coordinator), new RowLocks(options, time));
+        var writer = new ShardWriter(streaming, catalog, options, time);
+        var optimisticWriter = new OptimisticWriter(streaming, writer, catalog, time);
+        var keyReader = new KeyReader(retriever);
+        var guard = new KeyGuard(streaming, given.Catalog, timestamps, keyReader, rowRouter, given.Files, options, time);
+        var matcher = new FilterMatcher(catalog, timestamps, retriever, keyReader, options);
+        var (keys, locks) = (new KeyGenerator(coordinator, given.ReadDeploymentId), new RowLocks(options, time));
         var idempotency = new IdempotencyKeys(given.ReadClusterVersion);
         var schemas = new SchemaValidator(options);
         var properties = new PropertyRules(given.Loggers.CreateLogger<PropertyRules>());
@@ -60,10 +65,11 @@ internal static class ProxyServices
             new SegmentHandler(catalog, given.QueryNodes),
             new ResourceGroupHandler(catalog, schemas),
             new InsertHandler(
-                catalog, keys, new RowValidator(options), rowRouter, writer, locks,
-                new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, catalog, options),
+                catalog, keys, new RowValidator(options), rowRouter, writer, locks, guard,
+                new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, guard, catalog, options),
+                new Replacement(catalog, matcher, rowRouter, writer, locks, given.ReadClusterVersion, time),
                 metrics, given.Stations),
-            new DeleteHandler(catalog, coordinator, timestamps, retriever, rowRouter, writer, optimisticWriter, locks, metrics, options),
+            new DeleteHandler(catalog, coordinator, matcher, rowRouter, writer, optimisticWriter, locks, metrics),
             new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.ReadClusterVersion, options),
             new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new QueryHandler(catalog, timestamps, retriever, options),
@@ -89,9 +95,9 @@ internal static class ProxyServices
 
         var catalog = new Catalog(given.Coordinator, given.Catalog, given.Options, given.Time);
         var router = new RowRouter(given.Options, new VectorNarrower(given.ReadClusterVersion));
-        var writer = new RowWriter(new RowValidator(given.Options), new KeyGenerator(given.Coordinator), router,
-            new ShardWriter(given.Streaming, catalog), metrics, given.Time);
-        return new ImportRunner(place, catalog, given.Catalog, writer, given.Streaming, given.Options, given.Time,
+        var writer = new RowWriter(new RowValidator(given.Options), new KeyGenerator(given.Coordinator, given.ReadDeploymentId), router,
+            new ShardWriter(given.Streaming, catalog, given.Options, given.Time), metrics, given.Time);
+        return new ImportRunner(place, catalog, given.Catalog, writer, given.Streaming, given.Files, given.Options, given.Time,
             given.Loggers.CreateLogger<ImportRunner>());
     }
 }

@@ -71,10 +71,11 @@ public sealed class RunnerTests : IDisposable
                 FieldData.Create<long>("id", [7]),
                 FieldData.CreateFloatVector("vector", collection.Vectors.Of(damage == "changed" ? 8 : 7), SyntheticVectors.Dimension),
             ];
+            await collection.Writer.CreatePartitionAsync("other", cancellationToken: ct);
             await (damage switch
             {
                 "lost" => collection.Writer.DeleteAsync("id == 7", cancellationToken: ct),
-                "duplicated" => collection.Writer.InsertAsync(row, cancellationToken: ct),
+                "duplicated" => collection.Writer.InsertAsync(row, "other", cancellationToken: ct),
                 _ => collection.Writer.UpsertAsync(row, cancellationToken: ct),
             });
             trial.Record("", 0, "value_ms", 1);

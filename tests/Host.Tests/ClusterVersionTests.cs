@@ -39,17 +39,17 @@ public sealed class ClusterVersionTests : IDisposable
         await AssertStaysAsync(3 * s_delay);
         stream.SetResult();
         Assert.Equal("served", await older);
-        _ = CallAsync(version, "7", new TaskCompletionSource().Task);
+        _ = CallAsync(version, "8", new TaskCompletionSource().Task);
         await AssertStaysAsync(s_delay - s_second);
 
         _time.Advance(s_second);
 
         await running.WaitAsync(TimeSpan.FromMinutes(1));
-        Assert.Equal(7, await DeploymentMark.FindVersionAsync(_meta, default));
-        Assert.Contains("expected protocol version 7 or later, found 1", await CallAsync(version, protocol: null));
-        Assert.Contains("expected protocol version 7 or later, found 6", await CallAsync(version, "6"));
-        Assert.Equal("served", await CallAsync(version, "7"));
+        Assert.Equal(8, await DeploymentMark.FindVersionAsync(_meta, default));
+        Assert.Contains("expected protocol version 8 or later, found 1", await CallAsync(version, protocol: null));
+        Assert.Contains("expected protocol version 8 or later, found 7", await CallAsync(version, "7"));
         Assert.Equal("served", await CallAsync(version, "8"));
+        Assert.Equal("served", await CallAsync(version, "9"));
 
         async Task AssertStaysAsync(TimeSpan duration)
         {
@@ -65,7 +65,7 @@ public sealed class ClusterVersionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("other", "", 7)]
+    [InlineData("other", "", 8)]
     [InlineData("sessions/7", OldSession, 1)]
     [InlineData("woodpecker/stores/a", OldStore, 1)]
     public async Task Single_server_raises_the_version_at_startup_unless_it_knows_of_other_processes(string key, string value, int expected)
@@ -78,9 +78,9 @@ public sealed class ClusterVersionTests : IDisposable
     [Fact]
     public async Task Release_that_is_older_than_the_cluster_rejects_the_metadata()
     {
-        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => OpenAsync(Roles.Coordinator, stored: 8));
+        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => OpenAsync(Roles.Coordinator, stored: 9));
         Assert.Equal(
-            (ErrorKind.Invalid, "metadata deployment: expected cluster version 7 or earlier, found 8; upgrade this process"),
+            (ErrorKind.Invalid, "metadata deployment: expected cluster version 8 or earlier, found 9; upgrade this process"),
             (e.Kind, e.Message));
     }
 

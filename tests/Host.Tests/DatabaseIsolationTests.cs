@@ -103,12 +103,12 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Import_reads_only_the_folder_of_its_database()
     {
-        await _server.StageAsync($"{OwnDatabase}/rows.json", """[{"id": 5, "vector": [1, 0]}]""");
         await _server.StageAsync($"{Hidden}/rows.json", """[{"id": 6, "vector": [1, 0]}]""");
         string[] own = ["own_db/rows.json", "/import/own_db/rows.json", "files/import/own_db/rows.json"];
         string[] foreign = ["hidden_db/rows.json", "import/hidden_db/rows.json", "own_db/../hidden_db/rows.json", "own_db2/rows.json"];
-        foreach (var path in own.Concat(foreign))
+        foreach (var (index, path) in own.Concat(foreign).Index())
         {
+            await _server.StageAsync($"{OwnDatabase}/rows.json", $$"""[{"id": {{10 + index}}, "vector": [1, 0]}]""");
             var created = await Grpc.ImportAsync(
                 new ImportRequest { DbName = OwnDatabase, CollectionName = OwnCollection, Files = { path } }, Headers(SecuredServer.Root));
             var state = created.Status.Code != 0 ? "rejected"

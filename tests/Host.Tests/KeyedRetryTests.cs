@@ -94,7 +94,7 @@ public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServe
         Assert.Equal(1, Assert.Single(rows.EnumerateArray()).GetProperty("id").GetInt32());
 
         // The key is now in two partitions, so a request must choose.
-        await DoAsync("entities/insert", new { collectionName, data });
+        await DoAsync("entities/insert", new { collectionName, partitionName = "_default", data });
         Assert.NotNull(await UpdateAsync("", 1));
         Assert.Null(await UpdateAsync("_default", 1));
 

@@ -1,12 +1,14 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Host.Tests.Keys;
 
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Creates a collection with a random schema and applies a random history to it, through the REST API.</summary>
 /// <param name="post">Sends a body to a route, and returns the data of the response.</param>
-internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> post, int seed)
+internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> post, MilvusService.MilvusServiceClient grpc, int seed)
 {
     private readonly Random _random = new(seed);
     private readonly List<RandomField> _fields = [];
@@ -131,7 +133,16 @@ internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> p
     {
         var fields = _fields.Where(field => !field.IsOptional || !OneIn(3)).ToList();
         var data = keys.Select(key => Row(key, fields)).ToList();
-        var answer = await PostAsync($"entities/{verb}", new { data, partitionName = partition ?? Pick(_partitions), partialUpdate });
+        var partitionName = partition ?? Pick(_partitions);
+        if (verb == "insert" && !_isAutoId && (_hasPartitionKey || keys.Distinct().Count() < keys.Length || OneIn(2)))
+        {
+            History.Add($"duplicates in {partitionName}: {JsonSerializer.Serialize(data)}");
+            await grpc.AddDuplicatesAsync(Name, data, partitionName);
+            _keys.AddRange(keys.OfType<object>());
+            return;
+        }
+
+        var answer = await PostAsync($"entities/{verb}", new { data, partitionName, partialUpdate });
         _keys.AddRange(answer.GetProperty($"{verb}Ids").EnumerateArray().Cast<object>());
     }
 

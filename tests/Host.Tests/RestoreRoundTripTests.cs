@@ -28,7 +28,7 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
     [Trait("Speed", "Slow")]
     public async Task Collection_with_a_random_schema_and_history_is_restored(int seed)
     {
-        var source = new RandomCollection((route, body) => server.GetAsync(route, body), seed);
+        var source = new RandomCollection((route, body) => server.GetAsync(route, body), server.Grpc, seed);
         try
         {
             await source.CreateAsync();

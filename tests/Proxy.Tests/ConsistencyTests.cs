@@ -53,8 +53,9 @@ public sealed class ConsistencyTests
         var create = Create("c");
         create.ConsistencyLevel = ConsistencyLevel.Session;
         await world.LoadedAsync(create);
-        var written = (await world.Service.Insert(Rows("c", 1, 1), world.Call())).Timestamp;
-        Assert.Equal(new Timestamp(written), await GuaranteeOf(world, ConsistencyLevel.Strong, written, useDefault: true));
+        await GuaranteeOf(world, ConsistencyLevel.Strong, 1, useDefault: true);
+        var writtenElsewhere = world.Coordinator.Now();
+        Assert.Equal(writtenElsewhere, await GuaranteeOf(world, ConsistencyLevel.Strong, writtenElsewhere.Value, useDefault: true));
     }
 
     [Fact]
@@ -216,7 +217,7 @@ public sealed class ConsistencyTests
         var granted = new Timestamp(written);
         world.Coordinator.Oracle = () => granted;
         world.Time.WallStep = TimeSpan.FromHours(hours);
-        Assert.Equal(granted.UnixMilliseconds - 2500, (await GuaranteeOf(world, ConsistencyLevel.Bounded, 0)).UnixMilliseconds);
+        Assert.Equal(granted.UnixMilliseconds - 2500, (await GuaranteeOf(world, ConsistencyLevel.Bounded, 2)).UnixMilliseconds);
         Assert.Equal(granted, await GuaranteeOf(world, ConsistencyLevel.Session, written));
     }
 
@@ -230,7 +231,7 @@ public sealed class ConsistencyTests
         for (var step = 0; step < 300; step += stepsPerRead)
         {
             world.Coordinator.Oracle = () => Timestamp.FromUnixMilliseconds(OracleAt(step));
-            var floor = (await GuaranteeOf(world, ConsistencyLevel.Bounded, 0)).UnixMilliseconds;
+            var floor = (await GuaranteeOf(world, ConsistencyLevel.Bounded, 2)).UnixMilliseconds;
             Assert.InRange(floor, OracleAt(step - 50), OracleAt(step) - 2000);
             world.Time.Advance(TimeSpan.FromMilliseconds(100 * stepsPerRead));
         }
@@ -289,7 +290,7 @@ public sealed class ConsistencyTests
         await world.LoadedAsync(Create("c", shards: 4));
         var strong = await GuaranteeOf(world, ConsistencyLevel.Strong, 0);
         world.Log.Signals.Clear();
-        Assert.Equal(strong, await GuaranteeOf(world, ConsistencyLevel.Bounded, 0));
+        Assert.Equal(strong, await GuaranteeOf(world, ConsistencyLevel.Bounded, 2));
         Assert.Empty(world.Log.Signals);
 
         // As after a restart of the query node: it waits for a tick for which nobody has asked.
@@ -300,7 +301,7 @@ public sealed class ConsistencyTests
             return Task.CompletedTask;
         };
         world.Node.BeforeAnswer = signalled.Task.WaitAsync;
-        var late = GuaranteeOf(world, ConsistencyLevel.Bounded, 0);
+        var late = GuaranteeOf(world, ConsistencyLevel.Bounded, 2);
         for (var turn = 0; turn < 100 && !late.IsCompleted; turn++)
         {
             world.Time.Advance(TimeSpan.FromMilliseconds(20));
@@ -317,7 +318,7 @@ public sealed class ConsistencyTests
         await using var world = new Harness();
         await world.LoadedAsync(Create("c"));
         world.Log.BeforeSignal = ct => Task.Delay(Timeout.Infinite, ct);
-        await GuaranteeOf(world, ConsistencyLevel.Bounded, 0);
+        await GuaranteeOf(world, ConsistencyLevel.Bounded, 2);
         world.Log.BeforeSignal = _ => throw MiniMilvusException.Unavailable("no owner");
         await GuaranteeOf(world, ConsistencyLevel.Strong, 0);
         Assert.Contains(world.Lines.Lines, l => l.Text.Contains("no owner", StringComparison.Ordinal));

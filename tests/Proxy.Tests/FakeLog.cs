@@ -5,6 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Keys;
 
 namespace MiniMilvus.Proxy.Tests;
 
@@ -27,6 +28,9 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
     /// <summary>Rejects keyed appends before their receipts are consulted.</summary>
     public MiniMilvusException? Backpressure { get; set; }
 
+    /// <summary>Whether the first attempt of a keyed append is applied, but ends with an unknown outcome.</summary>
+    public bool LosesKeyedReplies { get; set; }
+
     public Func<CancellationToken, Task> BeforeSignal { get; set; } = _ => Task.CompletedTask;
 
     /// <summary>Gives the confirmed tick for a wanted one. If null, the log has no pending writes.</summary>
@@ -48,6 +52,19 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
 
         lock (_gate)
         {
+            if (messages is [DeleteBody { IsImplied: true }, ..] && AreNew(messages))
+            {
+                messages = messages.RemoveAll(message => message is DeleteBody { IsImplied: true });
+                if (messages.IsEmpty)
+                {
+                    return ValueTask.FromResult(AppendResult.NothingWritten);
+                }
+            }
+            else if (messages is [DeleteBody { IfUnchangedSince.Value: 0 }, ..])
+            {
+                throw MiniMilvusException.Conflict(ErrorReason.WriteConflict, "a key is not new");
+            }
+
             var tick = coordinator.Now();
             Appends.Add((channel, messages, tick));
             return ValueTask.FromResult(new AppendResult(tick, LogPosition.Beginning, messages is [ManualFlushBody, ..] ? Sealed : []));
@@ -73,7 +90,7 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
             ? throw MiniMilvusException.Conflict(ErrorReason.WriteConflict, "not used")
             : await AppendAsync(channel, messages, ct);
         _repeats[key.Receipt.Key] = result with { Earlier = key.Receipt };
-        return result;
+        return LosesKeyedReplies ? throw MiniMilvusException.OutcomeUnknown("the reply was lost") : result;
     }
 
     public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp wanted, CancellationToken ct) =>
@@ -85,4 +102,9 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
         await BeforeSignal(ct);
         return atLeast;
     }
+
+    /// <summary>Like the owner of a log, it omits the implied deletes of keys that were never inserted.</summary>
+    private bool AreNew(ImmutableArray<MessageBody> messages) => !messages.OfType<DeleteBody>().Any(delete => Bodies.OfType<InsertBody>()
+        .Where(insert => insert.Collection == delete.Collection)
+        .SelectMany(insert => KeyColumns.KeysOf(insert.Rows.PrimaryKeyColumn)).Intersect(KeyColumns.KeysOf(delete.Keys)).Any());
 }

@@ -8,6 +8,7 @@ using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Proxy.Tests;
 
@@ -28,12 +29,13 @@ internal sealed class Harness : IAsyncDisposable
         _view = Catalog.RunAsync(_stop.Token);
         _role = new ProxyRole(new ProxyDependencies(
             Coordinator, Catalog, Access = new AccessControl(Catalog, "Milvus", Time), Log, router?.Invoke(this)
-                ?? new SingleQueryNode(Node), Time, Stations,
+                ?? new SingleQueryNode(Node), new MemoryObjectStore(), Time, Stations,
                     LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Trace).AddProvider(Lines)), options
-                ?? new ProxyOptions()) { ReadClusterVersion = _ => new(ClusterVersion) });
+                ?? new ProxyOptions()) { ReadClusterVersion = _ => new(ClusterVersion), ReadDeploymentId = _ => new(DeploymentId) });
     }
 
     public int? ClusterVersion { get; set; }
+    public string DeploymentId { get; init; } = "test";
     public ManualTime Time { get; } = new() { Jumps = true };
     public MemoryMetaStore Meta { get; }
     /// <summary>The metadata as the proxy's picture of the catalog follows it.</summary>

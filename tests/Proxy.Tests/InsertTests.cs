@@ -105,7 +105,7 @@ public sealed class InsertTests
     }
 
     [Theory]
-    [InlineData("5000000", null)]
+    [InlineData("7000000000000000", null)]
     [InlineData("-1", "expected its property minimilvus.auto_id.above to be a number up to 4611686018427387903, found '-1'")]
     [InlineData("9223372036854775807", "expected its property minimilvus.auto_id.above")]
     public async Task Generated_keys_start_above_those_of_a_restored_collection(string above, string? expected)
@@ -121,7 +121,7 @@ public sealed class InsertTests
             return;
         }
 
-        Assert.All(result.IDs.IntId.Data, key => Assert.InRange(key, 5_000_001, 6_000_000));
+        Assert.All(result.IDs.IntId.Data, key => Assert.InRange(key, 7_000_001_000_000_000, 7_002_000_000_000_000)); // Far from its source.
         Assert.Equal(2, result.IDs.IntId.Data.Distinct().Count());
     }
 

@@ -1,3 +1,4 @@
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
@@ -47,6 +48,7 @@ public sealed class OrderTests
         Ok(await world.Service.CreatePartition(new CreatePartitionRequest { CollectionName = "c", PartitionName = "p" }, world.Call()));
         var rows = InsertOf("c", 1, Longs("id", 1), Vectors("vector", 2, 0, 7), Ints("n", DataType.Int32, 0), Texts("t", "newer"));
         rows.PartitionName = partition;
+        rows.Base = RestoredRows.Mark();
         Ok((await world.Service.Insert(rows, world.Call())).Status);
         var request = QueryOf("c", "n == 5", "t");
         request.QueryParams.Add([Pair("order_by_fields", "n"), Pair("limit", "3")]);

@@ -133,7 +133,7 @@ public sealed class ReadModifyWriteTests
         await InsertAsync(world, [], [], [], []);
         FailSecondShard(world, times: 2, s_conflict);
         Assert.Equal(4, (await world.Service.Delete(new DeleteRequest { CollectionName = "c", Expr = "id > 0" }, world.Call())).DeleteCnt);
-        Assert.Equal(3, world.Node.Retrieves.Count);
+        Assert.Equal(3, world.Node.Retrieves.Count(read => read.PageBytes == 0));
         Assert.Equal("", await ArraysAsync(world));
     }
 

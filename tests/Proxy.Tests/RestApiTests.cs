@@ -45,6 +45,32 @@ public sealed class RestApiTests
         Assert.Contains("nothing was changed", Encoding.UTF8.GetString(((MemoryStream)http.Response.Body).ToArray()));
     }
 
+    [Theory]
+    [InlineData("entities/query", """ "filter": "id > 0" """)]
+    [InlineData("entities/search", """ "data": [[1, 1]] """)]
+    [InlineData("entities/hybrid_search", """ "search": [{"data": [[1, 1]]}], "rerank": {"strategy": "rrf"} """)]
+    public async Task Read_of_a_Bounded_collection_covers_the_last_write_unless_it_names_the_level(string route, string members)
+    {
+        await using var world = new Harness();
+        await world.LoadedAsync(Wire.Create("c"));
+        var written = (await world.Service.Insert(Wire.Rows("c", 1, 1), world.Call())).Timestamp;
+
+        var named = $$"""{"collectionName": "c", "consistencyLevel": "Bounded", {{members}}}""";
+        Assert.Equal((200, 0), Code(await AskAsync(world, route, named)));
+        Assert.Equal((200, 0), Code(await AskAsync(world, route, $$"""{"collectionName": "c", {{members}}}""")));
+
+        var guarantees = world.Node.Searches.Select(s => s.Guarantee).Concat(world.Node.Retrieves.Select(r => r.Guarantee));
+        Assert.Equal([false, true], guarantees.Select(guarantee => guarantee.Value >= written));
+    }
+
+    [Fact]
+    public async Task New_collection_is_Strong()
+    {
+        await using var world = new Harness();
+        Assert.Equal((200, 0), Code(await AskAsync(world, "collections/create", """{"collectionName": "c", "dimension": 2}""")));
+        Assert.Equal(Core.Schema.ConsistencyLevel.Strong, (await world.Coordinator.FindAsync("default", "c")).Consistency);
+    }
+
     [Fact]
     public async Task A_client_that_stops_reading_does_not_hold_its_answer_for_ever()
     {

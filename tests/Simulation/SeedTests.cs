@@ -72,6 +72,11 @@ public sealed class SeedTests(ITestOutputHelper output)
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Partial_upserts_through_several_proxies_lose_no_change() => Run("updates", 3);
 
+    /// <summary>S17, S18, S19.</summary>
+    [ConditionalFact<KnownThreadPool>]
+    [Trait("Speed", "Slow"), Trait("Slices", "All")]
+    public void Keys_name_one_row_and_documents_keep_one_version() => Run("keys", 2);
+
     [ConditionalFact<KnownThreadPool>]
     [Trait("Speed", "Slow")]
     public void World_that_does_not_end_is_stopped_with_a_message()

@@ -25,7 +25,7 @@ public sealed class ReferenceTests
         ["StreamingNode"] = ["Core", "Storage", "Woodpecker"],
         ["QueryNode"] = ["Core", "Storage", "Segments", "Index", "Analysis"],
         ["DataNode"] = ["Core", "Storage", "Segments", "Index", "Analysis"],
-        ["Proxy"] = ["Core", "Contracts", "Storage", "Analysis", "Import"],
+        ["Proxy"] = ["Core", "Contracts", "Storage", "Segments", "Analysis", "Import"],
         ["Import"] = ["Core", "Contracts"],
         ["Client"] = ["Core", "Contracts"],
         ["Maintenance"] = ["Core", "Contracts", "Storage", "Segments", "Woodpecker"],

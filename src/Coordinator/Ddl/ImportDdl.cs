@@ -79,6 +79,7 @@ internal sealed class ImportDdl(DdlContext context)
         {
             Options = command.Options,
             Key = command.Key,
+            NamesNoPartition = command.NamesNoPartition,
             Owner = command.Requester?.User,
         };
         var kept = earlier.Where(e => e.Record is not { Key: null, Owner: null })

@@ -74,7 +74,7 @@ internal sealed class ShardPlacement(DdlContext context, IReadOnlyList<PChannel>
     public async ValueTask AnnounceAsync(CollectionRecord collection, CancellationToken ct)
     {
         var damaged = new HashSet<PChannel>();
-        var create = new CreateCollectionBody(collection.Id, collection.Schema);
+        var create = new CreateCollectionBody(collection.Id, collection.Schema) { StartsEmpty = collection.Restored is null };
         if (collection.Restored is not null)
         {
             await context.AppendToShardsAsync(collection, create, ct); // The shards of a fork cannot move to another log (F6).

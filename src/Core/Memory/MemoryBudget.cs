@@ -24,15 +24,26 @@ public sealed class MemoryBudget
 
     /// <param name="bytesMax">The limit of the process.</param>
     /// <param name="usedBytes">Measures its current use.</param>
-    public MemoryBudget(long bytesMax, Func<long> usedBytes) => (BytesMax, _usedBytes) = (bytesMax, usedBytes);
+    public MemoryBudget(long bytesMax, Func<long>? usedBytes)
+    {
+        BytesMax = bytesMax;
+        _usedBytes = usedBytes ?? (() => ReservedBytes);
+        InsertedKeys = NewQuota(bytesMax / 32);
+    }
 
     /// <summary>A budget that counts only <see cref="ReservedBytes"/>, for an engine that shares its process with an application.</summary>
-    public MemoryBudget(long bytesMax) => (BytesMax, _usedBytes) = (bytesMax, () => ReservedBytes);
+    public MemoryBudget(long bytesMax)
+        : this(bytesMax, usedBytes: null)
+    {
+    }
 
     public long BytesMax { get; }
 
     /// <summary>The unflushed rows of the roles that share this budget.</summary>
     internal SharedRows Rows { get; } = new();
+
+    /// <summary>For the keys that the owners of logs remember. It is only a cache, so a full quota delays no write.</summary>
+    internal MemoryQuota InsertedKeys { get; }
 
     /// <summary>Where large messages wait until there is memory for them.</summary>
     public MessageRoom Messages { get; init; } = MessageRoom.Unbounded;

@@ -44,9 +44,21 @@ public sealed record DeleteBody(CollectionId Collection, PartitionId Partition, 
 
     /// <summary>
     /// The timestamp of the read that the append depends on. The channel's owner rejects the append if one of the keys may have been
-    /// written since (S13). Null for an unconditional append. It is not stored in the log.
+    /// written since (S13); zero requires keys that were never inserted. Null for an unconditional append. It is not stored in the log.
     /// </summary>
     public Timestamp? IfUnchangedSince { get; init; }
+
+    /// <summary>
+    /// Set if the append replaces the rows that pass a filter. It then also conflicts with the replacements since
+    /// <see cref="IfUnchangedSince"/> whose filters may overlap (S19). It is not stored in the log.
+    /// </summary>
+    public FilterFootprint? Footprint { get; init; }
+
+    /// <summary>
+    /// Whether an insert in the same append implies this delete, to replace the rows of its keys (S17). The channel's owner omits the keys
+    /// that it knows to be new.
+    /// </summary>
+    public bool IsImplied { get; init; }
 
     /// <summary>
     /// When an expression was found to match these keys: rows that were inserted later stay. Zero for keys that a user named.
@@ -81,6 +93,9 @@ public sealed record ManualFlushBody(CollectionId Collection, ImmutableArray<Seg
 public sealed record CreateCollectionBody(CollectionId Collection, CollectionSchema Schema) : MessageBody
 {
     public override MessageType Type => MessageType.CreateCollection;
+
+    /// <summary>Whether all rows of the shard follow this message in the log. A fork inherits rows in files.</summary>
+    public bool StartsEmpty { get; init; }
 }
 
 public sealed record DropCollectionBody(CollectionId Collection) : MessageBody

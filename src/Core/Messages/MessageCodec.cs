@@ -180,12 +180,15 @@ public static class MessageCodec
         {
             MessageType.TimeTick => new TimeTickBody { ReplacesLostEntry = extra != 0 },
             MessageType.Insert => DecodeInsert(collection, partition, segment, extra, ref payload),
-            MessageType.Delete =>
-                new DeleteBody(collection, partition, ColumnCodec.Decode(ref payload)) { MatchedAt = new Timestamp((ulong)extra) },
+            MessageType.Delete => new DeleteBody(collection, partition, ColumnCodec.Decode(ref payload))
+            {
+                MatchedAt = new Timestamp((ulong)extra),
+                IsImplied = segment.Value != 0,
+            },
             MessageType.CreateSegment => new CreateSegmentBody(collection, partition, segment, Number(extra)),
             MessageType.Flush => new FlushBody(collection, segment),
             MessageType.ManualFlush => new ManualFlushBody(collection, SegmentIds(ref payload)),
-            MessageType.CreateCollection => new CreateCollectionBody(collection, Schema(ref payload)),
+            MessageType.CreateCollection => new CreateCollectionBody(collection, Schema(ref payload)) { StartsEmpty = extra != 0 },
             MessageType.DropCollection => new DropCollectionBody(collection),
             MessageType.CreatePartition => new CreatePartitionBody(collection, partition),
             MessageType.DropPartition => new DropPartitionBody(collection, partition),
@@ -235,11 +238,11 @@ public static class MessageCodec
             b.Partition.Value,
             b.Segment.Value,
             ((long)b.Rows.PrimaryKeyColumn.Field.Value << 32) | (uint)b.SchemaVersion),
-        DeleteBody b => (b.Collection.Value, b.Partition.Value, 0, (long)b.MatchedAt.Value),
+        DeleteBody b => (b.Collection.Value, b.Partition.Value, b.IsImplied ? 1 : 0, (long)b.MatchedAt.Value),
         CreateSegmentBody b => (b.Collection.Value, b.Partition.Value, b.Segment.Value, b.SchemaVersion),
         FlushBody b => (b.Collection.Value, 0, b.Segment.Value, 0),
         ManualFlushBody b => (b.Collection.Value, 0, 0, 0),
-        CreateCollectionBody b => (b.Collection.Value, 0, 0, 0),
+        CreateCollectionBody b => (b.Collection.Value, 0, 0, b.StartsEmpty ? 1 : 0),
         DropCollectionBody b => (b.Collection.Value, 0, 0, 0),
         CreatePartitionBody b => (b.Collection.Value, b.Partition.Value, 0, 0),
         DropPartitionBody b => (b.Collection.Value, b.Partition.Value, 0, 0),

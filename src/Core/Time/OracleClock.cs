@@ -9,7 +9,11 @@ namespace MiniMilvus.Core.Time;
 /// </summary>
 public sealed class OracleClock(ITimestampOracle oracle, TimeProvider time)
 {
+    private Grant? _first;
     private Grant? _newest;
+
+    /// <summary>A timestamp above all that the oracle granted before this clock was created. Zero until the oracle has answered.</summary>
+    internal Timestamp FirstGrant => Volatile.Read(ref _first)?.Timestamp ?? Timestamp.Zero;
 
     /// <summary>Now, in whole milliseconds.</summary>
     /// <param name="reckonedFor">How old the grant may be that it is reckoned from. An older one serves only while the oracle does not
@@ -76,6 +80,7 @@ public sealed class OracleClock(ITimestampOracle oracle, TimeProvider time)
         var (at, previous) = (time.GetTimestamp(), Volatile.Read(ref _newest));
         var granted = (await oracle.AllocateTimestampsAsync(1, ct)).First;
         var grant = new Grant(granted, at, previous is null ? null : previous with { Previous = null });
+        Interlocked.CompareExchange(ref _first, grant, null);
         Volatile.Write(ref _newest, grant);
         return grant;
     }

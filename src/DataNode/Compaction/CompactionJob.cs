@@ -91,7 +91,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         var views = new List<FileView>();
         try
         {
-            var input = await RowSelection.OpenAsync(objects, segment, ct);
+            var input = await KeptRows.OpenAsync(objects, segment, ct);
             foreach (var file in input.Reader.Manifest.Files.Where(f => f.Field != FieldId.Timestamp))
             {
                 await gate.WaitAsync(ct);

@@ -1,6 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Segments.Compaction;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode.Compaction;

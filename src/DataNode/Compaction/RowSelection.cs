@@ -1,6 +1,5 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Segments;
@@ -32,7 +31,7 @@ internal sealed class RowSelection
         var inputs = new List<KeptRows>(segments.Count);
         foreach (var segment in segments)
         {
-            inputs.Add(await OpenAsync(objects, segment, ct));
+            inputs.Add(await KeptRows.OpenAsync(objects, segment, ct));
         }
 
         var purgeTime = segments.Aggregate(importedUntil, (last, s) => Timestamp.Later(last, s.PurgedUntil));
@@ -49,7 +48,7 @@ internal sealed class RowSelection
             if (affected.Count > 0)
             {
                 var batch = await DeleteFile.ReadAsync(objects, file, ct);
-                var last = await compute.RunAsync(() => affected.Max(input => ApplyDeletes(batch, input)), ct);
+                var last = await compute.RunAsync(() => affected.Max(input => input.DropDeleted(batch)), ct);
                 purgeTime = Timestamp.Later(purgeTime, last);
             }
         }
@@ -89,34 +88,5 @@ internal sealed class RowSelection
 
         Array.Sort(order, (a, b) => ticks[a] != ticks[b] ? ((ulong)ticks[a]).CompareTo((ulong)ticks[b]) : a.CompareTo(b));
         return ([.. order.Select(i => ticks[i])], order);
-    }
-
-    public static async ValueTask<KeptRows> OpenAsync(IObjectStore objects, SegmentRecord segment, CancellationToken ct)
-    {
-        var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-        if (reader.Manifest.Segment != segment.StoredId || reader.Manifest.Rows != segment.Rows)
-        {
-            throw MiniMilvusException.Corrupted(
-                $"{segment.ManifestPath}: expected {segment.Rows} rows of segment {segment.Id}, "
-                + $"found {reader.Manifest.Rows} of segment {reader.Manifest.Segment}");
-        }
-
-        var rows = new KeptRows(
-            segment, reader, await reader.ReadColumnAsync(reader.Manifest.PrimaryKey, ct), await reader.ReadTicksAsync(ct));
-        for (var row = 0; segment.MaxTick > segment.RowsUntil && row < rows.Count; row++)
-        {
-            if (rows.TickOf(row) > segment.RowsUntil.Value)
-            {
-                rows.Drop(row); // The file is inherited, and the source collection inserted this row after the fork (F1).
-            }
-        }
-
-        return rows;
-    }
-
-    private static Timestamp ApplyDeletes(DeleteBatch batch, KeptRows input)
-    {
-        var (deletes, rows) = input.Intersect(batch);
-        return new DeletedKeys(deletes, input.Segment.Partition).DropDeletedRows(input, rows);
     }
 }

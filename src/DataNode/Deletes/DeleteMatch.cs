@@ -1,7 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.Segments;
+using MiniMilvus.Segments.Compaction;
 
 namespace MiniMilvus.DataNode.Deletes;
 

@@ -165,7 +165,7 @@ internal sealed class DeleteMerger(
     {
         try
         {
-            return await RowSelection.OpenAsync(objects, segment, ct);
+            return await KeptRows.OpenAsync(objects, segment, ct);
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
         {

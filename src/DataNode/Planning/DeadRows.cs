@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
-using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.DataNode.Deletes;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Compaction;
@@ -33,7 +32,7 @@ internal sealed record DeadRows(BitArray Mask, ImmutableList<DeadRows.Step> Step
     public async Task<DeadRows> CountAsync(
         IObjectStore objects, IComputePool compute, SegmentRecord segment, IEnumerable<DeleteFileRecord> files, CancellationToken ct)
     {
-        var rows = await RowSelection.OpenAsync(objects, segment, ct);
+        var rows = await KeptRows.OpenAsync(objects, segment, ct);
         var counted = this;
         foreach (var file in Uncounted(segment, files))
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
 using MiniMilvus.Maintenance;
+using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Storage.Catalog;
 
@@ -58,6 +59,11 @@ internal static class VerifyVerb
         // A folder's own metadata lies beside its log: it is lost, not out of reach.
         var isLost = deployment.IsLocal && options is { MetaType: MetaType.Embedded, CoordinatorAddress: "" } && run.Logs + run.Objects > 0;
         await SayAsync(deployment.Metadata.Damage ?? (isLost ? deployment.Metadata.Unreachable : null));
+        if (damages == 0 && deployment.Metadata.Unreachable is null)
+        {
+            await ReportDuplicatesAsync(deployment, command, ct);
+        }
+
         await output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
             $"verified {run.Logs} logs, {run.Segments} log segments, {run.Blocks} blocks, {run.Entries} entries, "
@@ -90,6 +96,25 @@ internal static class VerifyVerb
                 damages++;
                 await output.WriteLineAsync($"DAMAGED {problem}");
             }
+        }
+    }
+
+    /// <summary>Duplicates are data, not damage, so they do not change the exit code.</summary>
+    private static async Task ReportDuplicatesAsync(Deployment deployment, CommandContext command, CancellationToken ct)
+    {
+        try
+        {
+            var source = new BackupSource(deployment.Logs, deployment.Store, deployment.Metadata.ReadAsync);
+            foreach (var (collection, rows) in await new DuplicateKeys(source, command.Time).CountAsync(ct))
+            {
+                await command.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
+                    $"DUPLICATES collection '{collection.Name}' in database '{collection.Database}': {rows} rows have a newer row "
+                    + $"with the same key in their partition; the next write of a key removes its older rows"));
+            }
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
+        {
+            await command.Output.WriteLineAsync($"duplicate keys were not counted: {e.Message}");
         }
     }
 

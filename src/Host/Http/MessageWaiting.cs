@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http.Features;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Transport;
 
@@ -35,6 +36,11 @@ internal sealed class MessageWaiting
             var read = await reader.ReadAtLeastAsync(PrefixBytes, context.RequestAborted);
             var bytes = read.Buffer.Length < PrefixBytes ? 0 : LengthOf(read.Buffer);
             reader.AdvanceTo(read.Buffer.Start); // Nothing is consumed: the call reads it again.
+            if (!read.IsCompleted && context.GetEndpoint()?.Metadata.GetMetadata<RoleService>() is null)
+            {
+                context.Features.Set<IRequestBodyPipeFeature>(new SingleMessageReader(reader, PrefixBytes + bytes));
+            }
+
             // One that is too large is refused as soon as it is read: none has to wait behind it.
             await Room.EnterAsync(bytes <= TransportLimits.RequestBytesMax ? bytes : 0, context.RequestAborted);
         }

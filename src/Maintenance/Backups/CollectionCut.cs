@@ -4,6 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Segments;
@@ -16,7 +17,11 @@ namespace MiniMilvus.Maintenance.Backups;
 
 /// <summary>Rows of a sealed segment that are there at the tick of a cut.</summary>
 /// <param name="Rows">Null = all.</param>
-internal sealed record SealedRows(SegmentRecord Segment, SegmentReader Reader, ReadOnlyMemory<long> Ticks, int[]? Rows);
+internal sealed record SealedRows(SegmentRecord Segment, SegmentReader Reader, ReadOnlyMemory<long> Ticks, int[]? Rows)
+{
+    /// <summary>The keys of all rows of the segment.</summary>
+    public required Column Keys { get; init; }
+}
 
 /// <summary>
 /// A snapshot of some collections at one tick and one catalog revision: sealed segments, delete files, and the log after the checkpoints.
@@ -127,7 +132,8 @@ internal sealed class CollectionCut
                 var rows = deleted.RowsLeft(segment.Partition, keys, ticks.Span, segment.RowsUntil.Value);
                 if (rows is not { Length: 0 })
                 {
-                    await take(new SealedRows(segment, reader, rows is null ? ticks : rows.Select(r => ticks.Span[r]).ToArray(), rows));
+                    var ticksLeft = rows is null ? ticks : rows.Select(r => ticks.Span[r]).ToArray();
+                    await take(new SealedRows(segment, reader, ticksLeft, rows) { Keys = keys });
                 }
             }, ct);
         }

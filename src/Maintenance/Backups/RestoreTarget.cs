@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
@@ -98,6 +99,7 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
     public async Task InsertAsync(string name, string partition, Core.Schema.CollectionSchema schema, RowBatch rows, CancellationToken ct)
     {
         var request = new InsertRequest { DbName = database, CollectionName = name, PartitionName = partition, NumRows = (uint)rows.Count };
+        request.Base = RestoredRows.Mark();
         foreach (var column in rows.Columns)
         {
             var field = schema.Find(column.Field)

@@ -93,10 +93,14 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
     /// Selects the collections in which a write may look for its first result. A grant on an alias also covers the alias's former owners.
     /// </summary>
     internal static Func<CollectionRecord, bool> MayRepeatIn(ServerCallContext context, string rpc, string database, IMessage request) =>
-        collection => PermissionsOf(context) is not { } permissions
-            || permissions.Permits(RpcTable.Needs[rpc], new(collection.Database, collection.Name))
+        collection => PermissionsOf(context) is not { } permissions || NeedsOf(RpcTable.Needs[rpc], request).All(need =>
+            permissions.Permits(need, new(collection.Database, collection.Name))
             || (AccessTarget.NameIn(request) is var name && permissions.Snapshot.FindCollection(database, name)?.Name != name
-                && permissions.PermitsAnyOwner(RpcTable.Needs[rpc], new(database, name)));
+                && permissions.PermitsAnyOwner(need, new(database, name))));
+
+    /// <summary>An upsert with a replace filter is also a delete.</summary>
+    private static RpcNeed[] NeedsOf(RpcNeed need, IMessage? request) =>
+        request is UpsertRequest { HasReplaceFilter: true } ? [need, RpcTable.Needs["Delete"]] : [need];
 
     private static string UserOf(ServerCallContext context) => context.UserState.TryGetValue(UserKey, out var user)
         ? (string)user
@@ -124,7 +128,9 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
         var database = AccessTarget.DatabaseOf(request, current) ?? current;
         var source = permissions.Snapshot.FindCollection(database, AccessTarget.SourceOf(request) ?? "");
         context.UserState[RequesterKey] = new Requester(user, source?.Id ?? default);
-        var missing = RpcTable.Needs.TryGetValue(rpc, out var need) ? Missing(permissions, need, request, current) : "the role admin";
+        var missing = RpcTable.Needs.TryGetValue(rpc, out var need)
+            ? NeedsOf(need, request).Select(each => Missing(permissions, each, request, current)).FirstOrDefault(text => text is not null)
+            : "the role admin";
         if (since is not null && AccessTarget.NameIn(request!) is var name && !permissions.PermitsAnyOwner(need, new(database, name))
             && access.FormerOwners.Of(database, name).Any(c => since.FindCollection(c.Id)?.FormerNames?[^1] != c.FormerNames?[^1]
                 && !permissions.Permits(need, new(c.Database, c.Name))))

@@ -90,6 +90,8 @@ internal static partial class CompatibilityTable
         NoEffect($"{Writes}, {Reads}", "skip_rls", "There are no row policies to skip."),
         Applied("InsertRequest, UpsertRequest", "fields_data num_rows schema_timestamp"),
         Applied("UpsertRequest", "partial_update field_ops"),
+        Applied("UpsertRequest", "replace_filter expr_template_values",
+            "Not in Milvus: [replaces a document](api.md#replacing-a-document)."),
         Applied("FieldPartialUpdateOp", "field_name op"),
         Applied("DeleteRequest", "expr expr_template_values"),
         NoEffect("DeleteRequest", "consistency_level", "A delete always matches rows at the Strong level."),

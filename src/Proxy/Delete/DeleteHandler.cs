@@ -8,25 +8,24 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Idempotency;
 using MiniMilvus.Proxy.Insert;
-using MiniMilvus.Proxy.Query;
+using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Values;
 
 namespace MiniMilvus.Proxy.Delete;
 
 /// <summary>
-/// Deletes by primary keys or by an expression. The keys that match an expression are read first, at a Strong timestamp. Rows that are
+/// Deletes by primary keys or by an expression. The keys that match an expression are read first (S18). Rows that are
 /// inserted or replaced after that read stay; if a partial upsert changes a matched row, the expression is evaluated again (S13).
 /// </summary>
 internal sealed class DeleteHandler(
-    Catalog catalog, ITimestampOracle oracle, ReadTimestampResolver timestamps, Retriever retriever, RowRouter router,
-    ShardWriter writer, OptimisticWriter optimisticWriter, RowLocks locks, ProxyMetrics metrics, ProxyOptions options)
+    Catalog catalog, ITimestampOracle oracle, FilterMatcher matcher, RowRouter router, ShardWriter writer,
+    OptimisticWriter optimisticWriter, RowLocks locks, ProxyMetrics metrics)
 {
     public async ValueTask<MutationResult> DeleteAsync(WriteCall call, DeleteRequest request, CancellationToken ct)
     {
@@ -51,12 +50,14 @@ internal sealed class DeleteHandler(
 
     /// <summary>Null unless the filter is a list of primary keys.</summary>
     public static Column? KeysOf(CollectionRecord collection, FilterExpression filter) =>
-        FilterExpression.TryGetPrimaryKeys(filter, collection.Schema) is { } keys ? Column(collection.Schema.PrimaryKey, keys) : null;
+        FilterExpression.TryGetPrimaryKeys(filter, collection.Schema) is { } keys
+            ? KeyColumns.Of(collection.Schema.PrimaryKey, keys)
+            : null;
 
     public static MutationResult Result(CollectionRecord collection, int count, Timestamp tick) => new()
     {
         Status = StatusMapper.Success(),
-        IDs = Column(collection.Schema.PrimaryKey, []).ToIds(),
+        IDs = KeyColumns.Of(collection.Schema.PrimaryKey, []).ToIds(),
         DeleteCnt = count,
         Acknowledged = true,
         Timestamp = tick.Value,
@@ -106,10 +107,9 @@ internal sealed class DeleteHandler(
                     held = await locks.AcquireAsync(current.Id, matched, ct);
                 }
 
-                var partition = Partition(current, partitionName);
-                (matched, var at) = await MatchingKeysAsync(current, partition, filter, ct);
-                var writes = router.RouteDeletes(current, partition, matched, at, ifUnchangedSince: at);
-                writes = [.. writes.Where(w => shards.Contains(w.Channel))];
+                var matches = await matcher.MatchAsync(current, Partition(current, partitionName), filter, except: [], ct);
+                matched = KeyColumns.Of(current.Schema.PrimaryKey, matches.Deletes.SelectMany(delete => delete.Keys));
+                ImmutableArray<ShardWrite> writes = [.. Route(current, matches).Where(w => shards.Contains(w.Channel))];
                 return keyed?.Attach(current.Channels.Where(shards.Contains), writes, EncodeRows) ?? writes;
             }, ct);
         }
@@ -118,6 +118,13 @@ internal sealed class DeleteHandler(
             held?.Dispose();
         }
     }
+
+    /// <summary>One write for each shard, with its deletes in all partitions.</summary>
+    private IEnumerable<ShardWrite> Route(CollectionRecord collection, Matches matches) => matches.Deletes
+        .SelectMany(delete => router.RouteDeletes(
+            collection, delete.Partition, KeyColumns.Of(collection.Schema.PrimaryKey, delete.Keys), matches.At, matches.At))
+        .GroupBy(write => write.Channel)
+        .Select(shard => new ShardWrite(shard.Key, [.. shard.SelectMany(write => write.Messages)], shard.Sum(write => write.Rows)));
 
     /// <summary>A receipt records how many rows matched, because a repeat no longer finds them.</summary>
     private static ReadOnlyMemory<byte> EncodeRows(ShardWrite write)
@@ -131,29 +138,4 @@ internal sealed class DeleteHandler(
 
     private static PartitionId Partition(CollectionRecord collection, string name) =>
         name.Length > 0 ? Catalog.Partition(collection, name).Id : PartitionId.All;
-
-    private static Column Column(FieldSchema field, ImmutableArray<PrimaryKey> keys) => field.Type == DataType.VarChar
-        ? new StringColumn(field.Id, keys.Select(k => k.ToString()).ToArray())
-        : new ScalarColumn<long>(field.Id, field.Type, keys.Select(k => k.Number).ToArray());
-
-    private async ValueTask<(Column Keys, Timestamp At)> MatchingKeysAsync(
-        CollectionRecord collection, PartitionId partition, FilterExpression filter, CancellationToken ct)
-    {
-        var key = collection.Schema.PrimaryKey;
-        Retriever.CheckLoaded(collection);
-        var read = Retriever.RequestFor(collection) with
-        {
-            Partitions = partition == PartitionId.All ? Catalog.AllPartitions(collection) : Catalog.WithParts(collection, partition),
-            Filter = filter.ToText(),
-            OutputFields = [key.Id],
-            Limit = options.UnlimitedRowsMax + 1L,
-        };
-        var found = await timestamps.ReadAsync(
-            ConsistencyRequest.ForWrite, collection, snapshot => retriever.RetrieveAsync(collection, read, snapshot, ct), ct);
-        var keys = found.Columns.First(c => c.Field == key.Id);
-        return keys.Count <= options.UnlimitedRowsMax
-            ? (keys, found.Snapshot)
-            : throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge,
-                $"delete: the expression matches more than {options.UnlimitedRowsMax} rows; delete them in batches");
-    }
 }

@@ -49,10 +49,13 @@ internal static partial class Fingerprint
 
     private static string Partition(string name) => name.Length > 0 ? name : CollectionRecord.DefaultPartition;
 
-    private static ulong Of(UpsertRequest request, bool isPartial, bool isByValue) => Of(
-        [isPartial ? "partial upsert" : "upsert", Partition(request.PartitionName)],
-        request.FieldOps.OrderBy(o => o.FieldName, StringComparer.Ordinal)
-            .Concat(Rows(request.FieldsData, request.NumRows, isPartial, isByValue)));
+    private static ulong Of(UpsertRequest request, bool isPartial, bool isByValue)
+    {
+        string[] texts = [isPartial ? "partial upsert" : "upsert", Partition(request.PartitionName)];
+        var messages = request.FieldOps.OrderBy(o => o.FieldName, StringComparer.Ordinal)
+            .Concat(Rows(request.FieldsData, request.NumRows, isPartial, isByValue));
+        return request.HasReplaceFilter ? Of(texts, request.ReplaceFilter, request.ExprTemplateValues, messages) : Of(texts, messages);
+    }
 
     /// <summary>A parsed filter changes with fields, indexes and the time zone, unless it only lists primary keys.</summary>
     private static ulong Of(DeleteRequest request, CollectionRecord collection, bool isByValue)
@@ -63,10 +66,15 @@ internal static partial class Fingerprint
             return Of(["delete", request.PartitionName, filter.ToText()]);
         }
 
-        var templates = request.ExprTemplateValues.OrderBy(t => t.Key, StringComparer.Ordinal).ToList();
+        return Of(["delete", request.PartitionName], request.Expr, request.ExprTemplateValues, []);
+    }
+
+    private static ulong Of(string[] texts, string filter, IDictionary<string, TemplateValue> values, IEnumerable<IMessage> messages)
+    {
+        var templates = values.OrderBy(t => t.Key, StringComparer.Ordinal).ToList();
         return Of(
-            ["delete", request.PartitionName, Token().Replace(request.Expr.Trim(), "$1 "), .. templates.Select(t => t.Key)],
-            templates.Select(t => t.Value));
+            [.. texts, Token().Replace(filter.Trim(), "$1 "), .. templates.Select(t => t.Key)],
+            messages.Concat(templates.Select(t => t.Value)));
     }
 
     private static IEnumerable<IMessage> Rows(IEnumerable<FieldData> columns, uint count, bool isPartial, bool isByValue) => isByValue

@@ -27,8 +27,15 @@ namespace MiniMilvus.Proxy.Idempotency;
 internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<ulong[]> otherFingerprints)
 {
     private readonly ConcurrentDictionary<VChannel, (ReadOnlyMemory<byte> Result, bool IsRepeat, Timestamp Tick)> _shards = [];
+    private readonly ConcurrentDictionary<VChannel, int> _deleted = [];
 
     public bool MayBeRepeat => key.MayBeRepeat;
+
+    /// <summary>Whether the result in each receipt ends with <see cref="ShardWrite.Deleted"/>.</summary>
+    public bool IsReplacement { get; init; }
+
+    /// <summary>For a replacement: the number of other rows that the shards deleted.</summary>
+    public int? Deleted => IsReplacement ? _deleted.Values.Sum() : null;
 
     /// <summary>Whether some shard had already applied the request.</summary>
     public bool IsRepeat => _shards.Any(shard => shard.Value.IsRepeat);
@@ -75,7 +82,7 @@ internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<u
     public async ValueTask<AppendResult> AppendAsync(
         IStreamingClient streaming, ShardWrite write, ImmutableArray<MessageBody> messages, CancellationToken ct)
     {
-        var receipt = new WriteReceipt(Hash(write.Channel.Name), fingerprint, write.Result);
+        var receipt = new WriteReceipt(Hash(write.Channel.Name), fingerprint, Encode(write));
         var sent = new AppendKey(receipt) { SentAfter = key.SentAfter, IsLookup = write.IsLookup, User = key.User };
         MiniMilvusException? rejection = null;
         for (var other = 0; ; other++)
@@ -83,7 +90,14 @@ internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<u
             try
             {
                 var appended = await streaming.AppendKeyedAsync(write.Channel, sent.IsLookup ? [] : messages, sent, ct);
-                _shards[write.Channel] = ((appended.Earlier ?? receipt).Result, appended.Earlier is not null, appended.Tick);
+                var result = (appended.Earlier ?? receipt).Result;
+                if (IsReplacement && result.Length >= sizeof(int))
+                {
+                    _deleted[write.Channel] = BinaryPrimitives.ReadInt32LittleEndian(result.Span[^sizeof(int)..]);
+                    result = result[..^sizeof(int)];
+                }
+
+                _shards[write.Channel] = (result, appended.Earlier is not null, appended.Tick);
                 return appended;
             }
             catch (MiniMilvusException e) when (e is { Kind: ErrorKind.Invalid, Reason: ErrorReason.InvalidParameter })
@@ -121,6 +135,19 @@ internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<u
         {
             return false;
         }
+    }
+
+    private static ReadOnlyMemory<byte> Encode(ShardWrite write)
+    {
+        if (write.Deleted is not { } deleted)
+        {
+            return write.Result;
+        }
+
+        var result = new byte[write.Result.Length + sizeof(int)];
+        write.Result.CopyTo(result);
+        BinaryPrimitives.WriteInt32LittleEndian(result.AsSpan(write.Result.Length), deleted);
+        return result;
     }
 
     private UInt128 Hash(string scope) =>

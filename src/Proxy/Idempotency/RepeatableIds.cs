@@ -1,10 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections;
-using System.Globalization;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Insert;
 using MiniMilvus.Proxy.Reading;
 
@@ -20,12 +17,12 @@ internal static class RepeatableIds
     /// <param name="isGenerated">For a partial upsert: which rows use their generated key. Null if all do.</param>
     /// <returns>A key for every row, and the result to store in the receipts.</returns>
     public static async ValueTask<(Column Keys, byte[] Result)> NewAsync(
-        IIdAllocator ids, CollectionRecord collection, int[] shardOfRow, BitArray? isGenerated, CancellationToken ct)
+        KeyGenerator generator, CollectionRecord collection, int[] shardOfRow, BitArray? isGenerated, CancellationToken ct)
     {
         var shards = collection.Channels.Length;
         for (var count = shards == 1 ? shardOfRow.Length : checked((shardOfRow.Length + (shardOfRow.Length / 8) + 16) * shards); ;)
         {
-            var first = AutoIdProperties.AboveOf(collection) + await ids.AllocateIdsAsync(count, ct);
+            var first = await generator.AllocateAsync(collection, count, ct);
             var (keys, end) = Derive(collection, first, shardOfRow);
             if (end - first <= count)
             {
@@ -78,16 +75,9 @@ internal static class RepeatableIds
             {
                 numbers[row] = next++;
             }
-            while (shards > 1 && RowRouter.ShardOf(KeyOf(numbers[row]), shards) != shardOfRow[row]);
+            while (shards > 1 && RowRouter.ShardOf(GeneratedKeys.ToKey(field, numbers[row]), shards) != shardOfRow[row]);
         }
 
-        Column keys = field.Type == DataType.VarChar
-            ? new StringColumn(field.Id, Array.ConvertAll(numbers, Text))
-            : new ScalarColumn<long>(field.Id, field.Type, numbers);
-        return (keys, next);
-
-        PrimaryKey KeyOf(long number) => field.Type == DataType.VarChar ? new PrimaryKey(Text(number)) : new PrimaryKey(number);
-
-        static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+        return (GeneratedKeys.ToColumn(field, numbers), next);
     }
 }

@@ -9,6 +9,7 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Delete;
 using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Keys;
 using WireSchema = MiniMilvus.Contracts.Wire.Schema.CollectionSchema;
 
 namespace MiniMilvus.Proxy.Idempotency;
@@ -31,6 +32,8 @@ internal sealed class WriteCall(
     public string Database => database;
 
     private string Name => AccessTarget.NameIn(request);
+
+    private bool IsReplacement => request is UpsertRequest { HasReplaceFilter: true };
 
     /// <summary>Runs the handler, and replaces its error with the first result if there is one.</summary>
     public async ValueTask<MutationResult> RunAsync(Func<ValueTask<MutationResult>> handle, CancellationToken ct)
@@ -98,7 +101,9 @@ internal sealed class WriteCall(
     {
         var (keys, rows) = KeysOf(collection, sent);
         var shardOfRow = keys is null ? attempt.Spread(rows, collection.Channels.Length) : RepeatableIds.ShardsOf(collection, keys);
-        var withRows = shardOfRow.Length == 0 ? collection.Channels : [.. shardOfRow.Distinct().Select(s => collection.Channels[s])];
+        var withRows = shardOfRow.Length == 0 || IsReplacement
+            ? collection.Channels
+            : [.. shardOfRow.Distinct().Select(s => collection.Channels[s])];
         if (!(key!.IsGenerated ? withRows : collection.Channels).All(attempt.HasReceipt))
         {
             return (withRows.Any(attempt.HasReceipt), null);
@@ -106,7 +111,8 @@ internal sealed class WriteCall(
 
         return (true, sent is DeleteRequest
             ? DeleteHandler.Result(collection, keys?.Count ?? attempt.Results.Sum(DeleteHandler.DecodeRows), attempt.Tick)
-            : InsertHandler.Result(RepeatableIds.Restore(attempt, collection, shardOfRow, keys), attempt.Tick, sent is UpsertRequest));
+            : InsertHandler.Result(
+                RepeatableIds.Restore(attempt, collection, shardOfRow, keys), attempt.Tick, sent is UpsertRequest, attempt.Deleted));
     }
 
     /// <summary>The primary keys in a request, if any, and the number of rows that it sends.</summary>
@@ -121,6 +127,10 @@ internal sealed class WriteCall(
             ? (insert.FieldsData, insert.NumRows)
             : (((UpsertRequest)sent).FieldsData, ((UpsertRequest)sent).NumRows);
         var field = collection.Schema.PrimaryKey;
+        if (sent is UpsertRequest { HasReplaceFilter: true, NumRows: 0 })
+        {
+            return (KeyColumns.Of(field, []), 0);
+        }
 
         // The request has not been validated, and a generated key has no fingerprint that would vouch for it.
         return rows > 0 && rows <= sent.CalculateSize()
@@ -132,7 +142,8 @@ internal sealed class WriteCall(
     {
         if (key!.IsGenerated)
         {
-            return new(key, 0, new(() => [])); // Such a key is never used with another payload.
+            // Such a key is never used with another payload.
+            return new(key, 0, new(() => [])) { IsReplacement = IsReplacement };
         }
 
         var fingerprint = _fingerprint ??= Fingerprint.Of(request, collection, key.IsByValue);
@@ -140,7 +151,7 @@ internal sealed class WriteCall(
         {
             Fingerprint.Of(v.Request, v.Collection, isByValue: true), Fingerprint.Of(v.Request, v.Collection, isByValue: false),
         });
-        return new(key, fingerprint, new(() => [.. others.Except([fingerprint])]));
+        return new(key, fingerprint, new(() => [.. others.Except([fingerprint])])) { IsReplacement = IsReplacement };
     }
 
     /// <summary>

@@ -81,7 +81,10 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
 
         ImportOptions.Of(pairs);
         var partition = request.PartitionName.Length == 0 ? CollectionRecord.DefaultPartition : request.PartitionName;
-        return new CreateImport(database, "", partition, 0, [.. given.Select(g => new ImportFile(g))], pairs.ToImmutableSortedDictionary());
+        return new CreateImport(database, "", partition, 0, [.. given.Select(g => new ImportFile(g))], pairs.ToImmutableSortedDictionary())
+        {
+            NamesNoPartition = request.PartitionName.Length == 0,
+        };
     }
 
     /// <summary>An import and its collection; NotFound when there is none.</summary>

@@ -3,10 +3,11 @@ using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Import.Formats;
+using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Proxy.Import;
 
@@ -19,7 +20,7 @@ namespace MiniMilvus.Proxy.Import;
 /// <param name="keepAsync">Told which files are done for good; gives the import as it goes on.</param>
 internal sealed class ImportJob(
     ImportRecord import, CollectionRecord collection, ImportPlace place, RowWriter writer, IStreamingClient streaming, CatalogView catalog,
-    ProxyOptions options, TimeProvider time, Action<ImmutableArray<ImportFile>> progress,
+    IObjectStore objects, ProxyOptions options, TimeProvider time, Action<ImmutableArray<ImportFile>> progress,
     Func<ImmutableArray<ImportFile>, CancellationToken, ValueTask<ImportRecord>> keepAsync)
 {
     private ImportRecord _import = import;
@@ -110,32 +111,19 @@ internal sealed class ImportJob(
         return await RowSources.OpenAsync(paths, files, _schema, _options, place.Pool, ct);
     }
 
-    /// <summary>
-    /// So that the rows are in files soon, and count where the collection is not loaded. It only takes time off others, so it is not waited
-    /// for without a bound.
-    /// </summary>
+    /// <summary>Flushes the rows, so that they count where the collection is not loaded, and checks their keys in the files.</summary>
     private async Task SealAsync(CancellationToken ct)
     {
-        using var late = new CancellationTokenSource(options.ImportSealWait, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, late.Token);
-        try
+        var hasOwnKeys = !collection.Schema.PrimaryKey.IsAutoId || AutoIdProperties.AllowsInsert(collection);
+        var conflict = await writer.Retry.RunAsync(
+            "checking imported keys", token => FlushedKeys.ReadAsync(objects, streaming, catalog, collection, CheckAsync, token), ct);
+        if (conflict is not null)
         {
-            foreach (var channel in collection.Channels)
-            {
-                await streaming.AppendRepeatableAsync(channel, [new ManualFlushBody(collection.Id, [])], either.Token);
-            }
+            throw MiniMilvusException.Invalid(conflict);
+        }
 
-            for (var snapshot = catalog.Current; snapshot.SegmentsOf(collection.Id).Values.Any(
-                s => _import.Parts.Contains(s.Partition) && s.State == SegmentState.Growing);)
-            {
-                snapshot = await catalog.ChangedAsync(collection.Id, snapshot.Revision, either.Token);
-            }
-        }
-        catch (Exception e) when (
-            e is MiniMilvusException { IsRetriable: true } or OperationCanceledException && !ct.IsCancellationRequested)
-        {
-            // They are durable in the log, and are sealed like any others.
-        }
+        async ValueTask<string?> CheckAsync(FlushedKeys flushed) =>
+            hasOwnKeys ? await new ImportedKeys(_import, flushed).FindConflictAsync(ct) : null;
     }
 
     /// <summary>Where the collection accepts keys in place of generated ones, the key is an optional column like any other.</summary>

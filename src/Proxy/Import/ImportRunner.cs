@@ -7,6 +7,7 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Proxy.Import;
 
@@ -15,8 +16,8 @@ namespace MiniMilvus.Proxy.Import;
 /// was written of files that were not done, so a row is there once however often that happens (S12).
 /// </summary>
 internal sealed class ImportRunner(
-    ImportPlace place, Catalog catalog, CatalogView view, RowWriter writer, IStreamingClient streaming, ProxyOptions options,
-    TimeProvider time, ILogger<ImportRunner> logger)
+    ImportPlace place, Catalog catalog, CatalogView view, RowWriter writer, IStreamingClient streaming, IObjectStore objects,
+    ProxyOptions options, TimeProvider time, ILogger<ImportRunner> logger)
 {
     private static readonly TimeSpan s_pauseFirst = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_pauseMax = TimeSpan.FromSeconds(5);
@@ -160,7 +161,8 @@ internal sealed class ImportRunner(
                 Log.ImportBegunAnew(logger, import.Id, import.Attempts - import.Kept.Length, import.FilesKept);
             }
 
-            var job = new ImportJob(import, collection, place, writer, streaming, view, options, time, now => files = now, KeepAsync);
+            var job = new ImportJob(
+                import, collection, place, writer, streaming, view, objects, options, time, now => files = now, KeepAsync);
             await job.RunAsync(either.Token);
             failure = null;
         }

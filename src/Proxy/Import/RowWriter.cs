@@ -19,7 +19,7 @@ internal sealed class RowWriter(
     private static readonly TimeSpan s_pauseFirst = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_pauseMax = TimeSpan.FromSeconds(5);
 
-    private readonly Retry _retry = new(time, s_pauseFirst, s_pauseMax);
+    public Retry Retry { get; } = new(time, s_pauseFirst, s_pauseMax);
 
     /// <param name="firstRow">The number of the chunk's first row in its file, for messages.</param>
     public async ValueTask<IReadOnlyList<ShardWrite>> PrepareAsync(
@@ -30,6 +30,7 @@ internal sealed class RowWriter(
             var allowsKeys = AutoIdProperties.AllowsInsert(collection);
             var rows = validator.Validate(
                 collection, [.. chunk.Columns], (uint)chunk.Rows, allowsKeys ? KeyRule.Either : KeyRule.BySchema, isPartial: false, ct);
+            await generator.ReserveAsync(collection, rows.Keys, ct);
             var keys = rows.Keys ?? await generator.NewAsync(collection, rows.Count, ct);
             return await router.RouteAsync(collection, part, new RowBatch(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]), ct);
         }
@@ -42,7 +43,7 @@ internal sealed class RowWriter(
     public async Task WriteAsync(IReadOnlyList<ShardWrite> writes, CancellationToken ct)
     {
         await Task.WhenAll(writes.Select(w =>
-            _retry.RunAsync("appending rows of a file", token => writer.AppendOneAsync(w, token), ct).AsTask()));
+            Retry.RunAsync("appending rows of a file", token => writer.AppendOneAsync(w, token), ct).AsTask()));
         metrics.Inserted(writes.Sum(w => (long)w.Rows));
     }
 }

@@ -1,16 +1,19 @@
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Idempotency;
+using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Reading;
+using MiniMilvus.Proxy.Values;
 using Operation = MiniMilvus.Contracts.Wire.Schema.FieldPartialUpdateOp.Types.OpType;
 
 namespace MiniMilvus.Proxy.Insert;
@@ -25,7 +28,9 @@ internal sealed class InsertHandler(
     RowRouter router,
     ShardWriter writer,
     RowLocks locks,
+    KeyGuard guard,
     PartialUpdate partialUpdate,
+    Replacement replacement,
     ProxyMetrics metrics,
     IStationSink stations)
 {
@@ -43,9 +48,19 @@ internal sealed class InsertHandler(
         var keyRule = AutoIdProperties.AllowsInsert(collection) ? KeyRule.Either : KeyRule.BySchema;
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         Emit(Station.RowValidator, collection, rows.Count);
+        await generator.ReserveAsync(collection, rows.Keys, ct);
         var (keys, result) = rows.Keys is { } given ? (given, []) : await NewKeysAsync(collection, keyed, rows.Count, ct);
         var writes = await router.RouteAsync(collection, Partition(collection, request.PartitionName), Batch(collection, rows, keys), ct);
         Emit(Station.RowRouter, collection, rows.Count);
+        if (rows.Keys is not null && !RestoredRows.AreIn(request))
+        {
+            // S17. A generated key has no row to replace.
+            KeyColumns.RequireDistinct("insert", collection.Schema.PrimaryKey, keys);
+            await locks.WaitAsync(collection.Id, keys, ct);
+            await RequireUnambiguousAsync(collection, request.PartitionName, keys, ct);
+            writes = await guard.RequireOwnTenantAsync(collection, RowRouter.WithImpliedDeletes(writes), ct);
+        }
+
         writes = keyed?.Attach(collection.Channels, writes, _ => result) ?? writes;
         var tick = await writer.WriteAsync(collection, writes, IsSchemaBound(collection, request.SchemaTimestamp), ct);
         metrics.Inserted(keyed is { IsRepeat: true } ? 0 : rows.Count);
@@ -86,19 +101,56 @@ internal sealed class InsertHandler(
     {
         Emit(Station.InsertHandler, collection, request.NumRows);
         var operations = new FieldOperations(collection.Schema, request);
+        var filter = ReplaceFilterOf(collection, request, isPartial);
+        if (filter is not null && request is { NumRows: 0, FieldsData: [] })
+        {
+            var (at, deleted) = await replacement.WriteAsync(
+                collection, request.PartitionName, filter, [], isSchemaBound: false, keyed, ct);
+            return Replaced(KeyColumns.Of(collection.Schema.PrimaryKey, []), at, deleted, keyed);
+        }
+
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, KeyRule.Given, isPartial, ct);
         Emit(Station.RowValidator, collection, rows.Count);
+        await generator.ReserveAsync(collection, rows.Keys, ct);
         var oldKeys = rows.Keys ?? throw MiniMilvusException.Internal("an upsert passed validation without keys");
-        RejectDuplicates(collection.Schema.PrimaryKey, oldKeys);
-        var (keys, tick) = isPartial
-            ? await partialUpdate.UpsertAsync(collection, request.PartitionName, rows, operations, keyed, ct)
-            : await ReplaceAsync(collection, request, oldKeys, rows, keyed, ct);
+        KeyColumns.RequireDistinct("upsert", collection.Schema.PrimaryKey, oldKeys);
+        MutationResult result;
+        if (isPartial)
+        {
+            var (keys, tick) = await partialUpdate.UpsertAsync(collection, request.PartitionName, rows, operations, keyed, ct);
+            result = Result(keys, tick, isUpsert: true);
+        }
+        else
+        {
+            result = await OverwriteAsync(collection, request, oldKeys, rows, filter, keyed, ct);
+        }
+
         metrics.Inserted(keyed is { IsRepeat: true } ? 0 : rows.Count);
-        return Result(keys, tick, isUpsert: true);
+        return result;
     }
 
-    private async ValueTask<(Column Keys, Timestamp Tick)> ReplaceAsync(
-        CollectionRecord collection, UpsertRequest request, Column oldKeys, ValidRows rows, KeyedRequest? keyed, CancellationToken ct)
+    /// <summary>Null for a plain upsert.</summary>
+    private static FilterExpression? ReplaceFilterOf(CollectionRecord collection, UpsertRequest request, bool isPartial)
+    {
+        if (!request.HasReplaceFilter)
+        {
+            return request.ExprTemplateValues.Count == 0
+                ? null
+                : throw MiniMilvusException.Invalid("upsert: found the parameters of a replace filter, but no replace filter");
+        }
+
+        if (isPartial)
+        {
+            throw MiniMilvusException.Invalid("upsert: a replace filter needs whole rows, so it cannot be combined with a partial update");
+        }
+
+        return FilterText.Parse(request.ReplaceFilter, collection, request.ExprTemplateValues, TimeZones.Of(collection))
+            ?? throw MiniMilvusException.Invalid("upsert: expected a replace filter, found an empty one");
+    }
+
+    private async ValueTask<MutationResult> OverwriteAsync(
+        CollectionRecord collection, UpsertRequest request, Column oldKeys, ValidRows rows, FilterExpression? filter, KeyedRequest? keyed,
+        CancellationToken ct)
     {
         var partition = Partition(collection, request.PartitionName);
         var (keys, result) = collection.Schema.PrimaryKey.IsAutoId ? await NewKeysAsync(collection, keyed, oldKeys, ct) : (oldKeys, []);
@@ -106,7 +158,31 @@ internal sealed class InsertHandler(
         Emit(Station.RowRouter, collection, rows.Count);
         writes = keyed?.Attach(collection.Channels, writes, _ => result) ?? writes;
         await locks.WaitAsync(collection.Id, oldKeys, ct);
-        return (keys, await writer.WriteAsync(collection, writes, IsSchemaBound(collection, request.SchemaTimestamp), ct));
+        await RequireUnambiguousAsync(collection, request.PartitionName, oldKeys, ct);
+        var isSchemaBound = IsSchemaBound(collection, request.SchemaTimestamp);
+        if (filter is null)
+        {
+            return Result(keys, await writer.WriteAsync(collection, writes, isSchemaBound, ct), isUpsert: true);
+        }
+
+        // A replacement may be written more than once, so generated keys must replace their own rows too.
+        writes = collection.Schema.PrimaryKey.IsAutoId ? RowRouter.WithImpliedDeletes(writes) : writes;
+        var (tick, deleted) = await replacement.WriteAsync(collection, request.PartitionName, filter, writes, isSchemaBound, keyed, ct);
+        return Replaced(keys, tick, deleted, keyed);
+    }
+
+    private MutationResult Replaced(Column keys, Timestamp tick, int deleted, KeyedRequest? keyed)
+    {
+        metrics.Deleted(keyed is { IsRepeat: true } ? 0 : deleted);
+        return Result(keys, tick, isUpsert: true, deleted);
+    }
+
+    private async ValueTask RequireUnambiguousAsync(CollectionRecord collection, string partitionName, Column keys, CancellationToken ct)
+    {
+        if (partitionName.Length == 0)
+        {
+            await guard.RequireNoOtherPartitionAsync(collection, Partition(collection, partitionName), keys, ct);
+        }
     }
 
     /// <summary>
@@ -166,26 +242,14 @@ internal sealed class InsertHandler(
     private static RowBatch Batch(CollectionRecord collection, ValidRows rows, Column keys) =>
         new(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]);
 
-    private static void RejectDuplicates(FieldSchema field, Column keys)
-    {
-        var seen = new HashSet<PrimaryKey>(keys.Count);
-        for (var row = 0; row < keys.Count; row++)
-        {
-            var key = RowBatch.KeyOf(keys, row);
-            if (!seen.Add(key))
-            {
-                throw MiniMilvusException.Invalid($"upsert, row {row}: expected each primary key ('{field.Name}') once, found {key} twice");
-            }
-        }
-    }
-
-    public static MutationResult Result(Column keys, Timestamp tick, bool isUpsert) => new()
+    /// <param name="deleted">For a replacement: the number of other rows that it deleted.</param>
+    public static MutationResult Result(Column keys, Timestamp tick, bool isUpsert, int? deleted = null) => new()
     {
         Status = StatusMapper.Success(),
         IDs = keys.ToIds(),
         InsertCnt = keys.Count,
         UpsertCnt = isUpsert ? keys.Count : 0,
-        DeleteCnt = isUpsert ? keys.Count : 0,
+        DeleteCnt = deleted ?? (isUpsert ? keys.Count : 0),
         Acknowledged = true,
         Timestamp = tick.Value,
         SuccIndex = { Enumerable.Range(0, keys.Count).Select(i => (uint)i) },

@@ -14,10 +14,8 @@ namespace MiniMilvus.Proxy.Insert;
 /// Runs a read-modify-write request (S13, decision 18). When a shard rejects an append because its read is out of date, the rows of that
 /// shard are read and written again. A shard that accepted its append, or may have, is never written twice.
 /// </summary>
-internal sealed class OptimisticWriter(IStreamingClient streaming, Catalog catalog, ProxyOptions options, TimeProvider time)
+internal sealed class OptimisticWriter(IStreamingClient streaming, ShardWriter writer, Catalog catalog, TimeProvider time)
 {
-    private const int AttemptsMax = 100;
-
     /// <summary>Reads rows and returns the conditional appends for the given shards.</summary>
     public delegate ValueTask<ImmutableArray<ShardWrite>> Plan(CollectionRecord collection, IReadOnlySet<VChannel> shards);
 
@@ -56,11 +54,9 @@ internal sealed class OptimisticWriter(IStreamingClient streaming, Catalog catal
             }
 
             // A retry needs no pause: its Strong read waits until the conflicting write is durable.
-            if (stale.Count == 0 || settled.Exists(o => o.Failure is not null)
-                || attempt == AttemptsMax || time.GetElapsedTime(began) > options.ReadTimeout)
+            if (stale.Count == 0 || settled.Exists(o => o.Failure is not null) || writer.IsContended(attempt, began))
             {
-                return Conclude(MiniMilvusException.Unavailable(ErrorReason.RateLimited,
-                    $"collection '{collection.Name}': the rows were changed concurrently in each of {attempt} attempts; try again"));
+                return Conclude(ShardWriter.Contention($"collection '{collection.Name}'", attempt));
             }
         }
 

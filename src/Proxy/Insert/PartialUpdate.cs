@@ -2,7 +2,6 @@ using System.Collections;
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
@@ -10,6 +9,7 @@ using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Idempotency;
+using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
 
@@ -21,7 +21,7 @@ namespace MiniMilvus.Proxy.Insert;
 /// </summary>
 internal sealed class PartialUpdate(
     ReadTimestampResolver timestamps, Retriever retriever, KeyGenerator generator, RowRouter router, RowLocks locks,
-    OptimisticWriter writer, Catalog catalog, ProxyOptions options)
+    OptimisticWriter writer, KeyGuard guard, Catalog catalog, ProxyOptions options)
 {
     /// <param name="given">The columns of the request. Each key occurs once.</param>
     /// <returns>The key of each row, and the latest tick.</returns>
@@ -52,7 +52,7 @@ internal sealed class PartialUpdate(
             var unclaimed = oldKeys.Take([.. Enumerable.Range(0, rows.Length).Where(i => places[i] < 0 || partitionName.Length == 0)]);
             var latest = places.Contains(-1) ? Catalog.Require(await catalog.FreshAsync(ct), current.Database, current.Id) : current;
             var unread = latest.Partitions.RemoveAll(p => p.State != DdlState.Created || parts.Contains(p.Id));
-            await RequireAbsentAsync(latest, unread, unclaimed, partition, ct);
+            await guard.RequireAbsentAsync(latest, [.. unread], [.. KeyColumns.KeysOf(unclaimed)], partition, ct);
             var (keys, result) = await KeysAsync(current, oldKeys, rows, places);
             keysOfAttempts.Add(keys);
             foreach (var (index, row) in rows.Index())
@@ -79,31 +79,6 @@ internal sealed class PartialUpdate(
             var picks = places.Select((place, row) => new RowPick(place < 0 ? 1 : 0, row)).ToArray();
             return (ResultColumnGather.Pick([oldKeys, generated], picks), result);
         }
-    }
-
-    /// <summary>
-    /// Rejects a write that would hide a row of another partition behind a newer one with the same key. A read does not report the
-    /// partition of a row, so it is found by bisection.
-    /// </summary>
-    private async ValueTask RequireAbsentAsync(
-        CollectionRecord collection, ImmutableArray<PartitionRecord> others, Column keys, PartitionId target, CancellationToken ct)
-    {
-        if (others.IsEmpty || keys.Count == 0
-            || await ReadAsync(collection, [.. others.Select(p => p.Id)], keys, _ => false, ct) is not { Columns: [{ Count: > 0 } found] })
-        {
-            return;
-        }
-
-        if (others is [var home])
-        {
-            var row = $"partial_update: row {RowBatch.KeyOf(found, 0)}";
-            throw home.Id.Whole == target
-                ? MiniMilvusException.Unavailable($"{row} was imported during the request; try again")
-                : MiniMilvusException.Invalid($"{row} is in partition '{home.Name}'; name that partition to update it");
-        }
-
-        await RequireAbsentAsync(collection, others[..(others.Length / 2)], found, target, ct);
-        await RequireAbsentAsync(collection, others[(others.Length / 2)..], found, target, ct);
     }
 
     private async ValueTask<RetrieveResult> ReadAsync(

@@ -22,6 +22,16 @@ internal sealed record ShardWrite(VChannel Channel, ImmutableArray<MessageBody> 
     /// <summary>Only asks whether the shard has applied an earlier attempt.</summary>
     public bool IsLookup { get; init; }
 
+    /// <summary>For a replacement: how many other rows it deletes. Stored in the receipt.</summary>
+    public int? Deleted { get; init; }
+
+    /// <summary>Checks the write's condition again after a conflict, and returns the timestamp at which it held.</summary>
+    public Func<CancellationToken, ValueTask<Timestamp>>? Recheck { get; init; }
+
+    /// <inheritdoc cref="DeleteBody.IfUnchangedSince"/>
+    public ShardWrite IfUnchangedSince(Timestamp since) =>
+        this with { Messages = [.. Messages.Select(m => m is DeleteBody delete ? delete with { IfUnchangedSince = since } : m)] };
+
     /// <param name="messages"><see cref="Messages"/>, possibly adapted to a newer schema.</param>
     public ValueTask<AppendResult> AppendAsync(IStreamingClient streaming, ImmutableArray<MessageBody> messages, CancellationToken ct) =>
         Request?.AppendAsync(streaming, this, messages, ct) ?? streaming.AppendAsync(Channel, messages, ct);
@@ -75,6 +85,13 @@ internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower)
         var inserts = await RouteAsync(collection, partition, rows, ct);
         return [.. inserts.Select(w => w with { Messages = [.. deletes[w.Channel].Messages, .. w.Messages] })];
     }
+
+    /// <summary>Makes the rows replace those with the same keys in their partition (S17).</summary>
+    public static ImmutableArray<ShardWrite> WithImpliedDeletes(ImmutableArray<ShardWrite> writes) =>
+        [.. writes.Select(w => w with { Messages = [.. w.Messages.OfType<InsertBody>().Select(DeleteImpliedBy), .. w.Messages] })];
+
+    private static DeleteBody DeleteImpliedBy(InsertBody insert) =>
+        new(insert.Collection, insert.Partition, insert.Rows.PrimaryKeyColumn) { IsImplied = true };
 
     /// <summary>Groups deletes of the given keys by shard.</summary>
     /// <param name="matchedAt">The timestamp at which a filter matched the keys, or zero if the client listed them.</param>

@@ -15,12 +15,19 @@ namespace MiniMilvus.Proxy.Insert;
 /// Appends to several shards at once and waits for all. Atomicity is per shard (S10): when some shards have it and others do not, the error
 /// says which.
 /// </summary>
-internal sealed class ShardWriter(IStreamingClient streaming, Catalog catalog)
+internal sealed class ShardWriter(IStreamingClient streaming, Catalog catalog, ProxyOptions options, TimeProvider time)
 {
+    private const int AttemptsMax = 100;
+
     /// <param name="collection">As the writes were made for it.</param>
     /// <param name="isSchemaBound">If true, a field added before the request fails it with SchemaMismatch.</param>
     /// <returns>The latest tick: a reader that waits for it sees every row.</returns>
     public async ValueTask<Timestamp> WriteAsync(
+        CollectionRecord collection, ImmutableArray<ShardWrite> writes, bool isSchemaBound, CancellationToken ct) =>
+        Conclude(await AppendAsync(collection, writes, isSchemaBound, ct));
+
+    /// <summary>Like <see cref="WriteAsync"/>, but returns the outcome of each shard.</summary>
+    public async ValueTask<Outcome[]> AppendAsync(
         CollectionRecord collection, ImmutableArray<ShardWrite> writes, bool isSchemaBound, CancellationToken ct)
     {
         var outcomes = await Task.WhenAll(writes.Select(write => AppendAsync(write, adapts: !isSchemaBound, ct)));
@@ -33,11 +40,17 @@ internal sealed class ShardWriter(IStreamingClient streaming, Catalog catalog)
             && await FollowAsync(collection, writes, ct) is (var current, var moved))
         {
             // Whole: what some shards took goes with the old partition. Each turn has a newer one.
-            return await WriteAsync(current, outcomes.Any(HasNewReceipt) ? Discard(writes) : moved, isSchemaBound, ct);
+            return await AppendAsync(current, outcomes.Any(HasNewReceipt) ? Discard(writes) : moved, isSchemaBound, ct);
         }
 
-        return Conclude(outcomes);
+        return outcomes;
     }
+
+    /// <summary>Whether to give up on a conditional write that has conflicted in each attempt since it began.</summary>
+    public bool IsContended(int attempts, long began) => attempts == AttemptsMax || time.GetElapsedTime(began) > options.ReadTimeout;
+
+    public static MiniMilvusException Contention(string subject, int attempts) => MiniMilvusException.Unavailable(
+        ErrorReason.RateLimited, $"{subject}: the rows were changed concurrently in each of {attempts} attempts; try again");
 
     /// <summary>Returns the latest tick if every shard accepted its append, and otherwise throws the error of the whole request.</summary>
     public static Timestamp Conclude(Outcome[] outcomes)
@@ -112,8 +125,21 @@ internal sealed class ShardWriter(IStreamingClient streaming, Catalog catalog)
     {
         try
         {
-            var tick = adapts ? await AppendOneAsync(write, ct) : (await write.AppendAsync(streaming, write.Messages, ct)).Tick;
-            return new Outcome(write, tick, null);
+            var began = time.GetTimestamp();
+            for (var attempt = 1; ; attempt++)
+            {
+                try
+                {
+                    var tick = adapts ? await AppendOneAsync(write, ct) : (await write.AppendAsync(streaming, write.Messages, ct)).Tick;
+                    return new Outcome(write, tick, null);
+                }
+                catch (MiniMilvusException e) when (e.Reason == ErrorReason.WriteConflict && write.Recheck is { } recheck)
+                {
+                    write = IsContended(attempt, began)
+                        ? throw Contention($"channel {write.Channel}", attempt)
+                        : write.IfUnchangedSince(await recheck(ct));
+                }
+            }
         }
         catch (MiniMilvusException e)
         {
@@ -186,7 +212,7 @@ internal sealed class ShardWriter(IStreamingClient streaming, Catalog catalog)
 
     public readonly record struct Outcome(ShardWrite Write, Timestamp Tick, MiniMilvusException? Failure)
     {
-        /// <summary>A receipt without rows does not count.</summary>
-        public bool HasWritten => Failure is null && !Write.Messages.IsEmpty;
+        /// <summary>A receipt or a condition without rows does not count.</summary>
+        public bool HasWritten => Failure is null && !Write.Messages.IsEmpty && Write.Rows > 0;
     }
 }

@@ -89,12 +89,24 @@ internal sealed class QueryFanOut(
                 : throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, $"{target.Node} cannot read at confirmed ticks");
     }
 
-    /// <summary>Asks the owners for their confirmed ticks (decision 25).</summary>
+    /// <summary>An owner publishes a tick before it acknowledges the write, so a read at that tick needs no signal.</summary>
+    public void RecordWrite(VChannel shard, Timestamp tick)
+    {
+        Remember(shard.PChannel, tick);
+        floors.RecordWrite(shard.Collection, tick);
+    }
+
+    /// <summary>Asks the owners for their confirmed ticks, unless a log is known to have passed the timestamp (decision 25).</summary>
     /// <param name="fresh">Granted before this call, so the ticks cover all that was acked before any write below it began.</param>
     public async ValueTask<ReadCut> FindCutAsync(CollectionRecord collection, Timestamp fresh, CancellationToken ct)
     {
+        var logs = LogsOf(collection).FindAll(log => _reached.GetValueOrDefault(log) < fresh);
+        if (logs.Count == 0)
+        {
+            return ReadCut.None;
+        }
+
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var logs = LogsOf(collection);
         var asking = Task.WhenAll(logs.ConvertAll(log => GetConfirmedTickAsync(log, fresh, stop.Token)));
         var reaching = Task.CompletedTask;
         try
@@ -112,7 +124,7 @@ internal sealed class QueryFanOut(
             }
 
             var (ticks, behind) = (await asking, ReadCut.None.Confirmed);
-            foreach (var shard in collection.Channels)
+            foreach (var shard in collection.Channels.Where(c => logs.Contains(c.PChannel)))
             {
                 var tick = ticks[logs.IndexOf(shard.PChannel)];
                 behind = tick < fresh ? behind.Add(shard, tick) : behind;

@@ -37,7 +37,7 @@ internal readonly record struct ConsistencyRequest(ConsistencyLevel Level, ulong
 /// <summary>
 /// Chooses the guarantee timestamp of a read by Milvus's rules. The consistency level is the request's, or the collection's if the request
 /// asks for the default. Without a level, the timestamps 0, 1 and 2 mean Strong, Eventually and Bounded. Strong takes a fresh timestamp
-/// from the oracle.
+/// from the oracle. A default read of a Bounded or Session collection also sees the writes that this proxy has acknowledged.
 /// </summary>
 internal sealed class ReadTimestampResolver(
     ITimestampOracle oracle, QueryFanOut reader, ReadFloors floors, ProxyOptions options, TimeProvider time)
@@ -133,27 +133,60 @@ internal sealed class ReadTimestampResolver(
         }
 
         var floor = own.Max(floors.Of(collection), collection);
-        var isBounded = level == ConsistencyLevel.Bounded;
-        if (isBounded && (floor.Cut.IsNone || request.NeedsOneTimestamp))
+        var isFresh = IsFresh(request, collection);
+        if (isFresh)
         {
-            return ReadPoint.AtLeast(floor.Timestamp);
+            floor = await IncludeWritesAsync(floor, request, collection, ct);
         }
 
-        // The other levels stay available on a replica that is behind earlier reads, so they take the floor only if that costs no wait.
-        if (!isBounded)
+        if (level != ConsistencyLevel.Bounded)
         {
             await reader.RefreshTicksAsync(collection, ct);
-            if (floor.Cut.IsNone || request.NeedsOneTimestamp || level == ConsistencyLevel.Customized || floors.IsReplicated(collection))
-            {
-                return own;
-            }
+        }
+
+        var needsFloor = isFresh || level == ConsistencyLevel.Bounded;
+        if (floor.Cut.IsNone || request.NeedsOneTimestamp)
+        {
+            return needsFloor ? ReadPoint.AtLeast(floor.Timestamp) : own;
+        }
+
+        // The other reads stay available on a replica that is behind earlier reads, so they take the floor only if that costs no wait.
+        if (!needsFloor && (level == ConsistencyLevel.Customized || floors.IsReplicated(collection)))
+        {
+            return own;
         }
 
         var safe = await reader.ReachAsync(collection, guarantee, ct);
-        return isBounded || safe.All(shard => shard.Value >= floor.At(shard.Key))
+        return needsFloor || safe.All(shard => shard.Value >= floor.At(shard.Key))
             ? floor.Max(ReadPoint.AtLeast(safe.Values.Min()), collection)
             : own;
     }
+
+    /// <summary>Raises a floor to the last write that this proxy has acknowledged, without waiting for pending writes.</summary>
+    private async ValueTask<ReadPoint> IncludeWritesAsync(
+        ReadPoint floor, ConsistencyRequest request, CollectionRecord collection, CancellationToken ct)
+    {
+        // The first timestamp that this process was granted covers the writes from before its restart.
+        var lastWrite = Timestamp.Later(floors.LastWriteOf(collection), _clock.FirstGrant);
+        if (floor.Cut.IsNone && floor.Timestamp >= lastWrite)
+        {
+            return floor;
+        }
+
+        var cut = request.NeedsOneTimestamp ? ReadCut.None : await reader.FindCutAsync(collection, lastWrite, ct);
+        return floor.Max(new ReadPoint(lastWrite, cut), collection);
+    }
+
+    /// <summary>
+    /// Whether the request names no level, and the collection's level alone would let it miss an acknowledged write. The Node SDK says
+    /// "no level" by repeating the collection's, without the timestamp that the other clients send with Bounded.
+    /// </summary>
+    private static bool IsFresh(ConsistencyRequest request, CollectionRecord collection) => collection.Consistency switch
+    {
+        ConsistencyLevel.Bounded => request is { UseDefault: true } or { Level: ConsistencyLevel.Bounded, Timestamp: 0 },
+        ConsistencyLevel.Session => request.UseDefault,
+        _ => false,
+    };
 
     private static ConsistencyLevel LevelOf(ConsistencyRequest request, CollectionRecord collection) =>
         (request.UseDefault ? collection.Consistency : request.Level) switch

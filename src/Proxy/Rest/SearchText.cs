@@ -26,7 +26,7 @@ internal static class SearchText
     /// <param name="limit">When the search has none.</param>
     public static SearchRequest Search(RestRequest r, JsonMembers search, CollectionSchema schema, JsonMembers? parameters, long limit)
     {
-        var (level, isDefault) = Consistency(r.Body);
+        var (level, guarantee, isDefault) = Consistency(r.Body);
         var request = new SearchRequest
         {
             DbName = r.Database,
@@ -34,6 +34,7 @@ internal static class SearchText
             Dsl = search.Text("filter"),
             DslType = DslType.BoolExprV1,
             ConsistencyLevel = level,
+            GuaranteeTimestamp = guarantee,
             UseDefaultConsistency = isDefault,
         };
         request.OutputFields.AddRange(r.Body.Texts("outputFields"));
@@ -75,11 +76,17 @@ internal static class SearchText
         }
     }
 
-    /// <returns>The level, and whether it is the collection's own.</returns>
-    public static (ConsistencyLevel Level, bool IsDefault) Consistency(JsonMembers request) =>
-        request.Text("consistencyLevel").Length > 0
-            ? (request.RequiredEnum<ConsistencyLevel>("consistencyLevel"), false)
-            : (ConsistencyLevel.Bounded, true);
+    /// <returns>The level, the timestamp that marks Bounded as named, and whether the collection's level applies instead.</returns>
+    public static (ConsistencyLevel Level, ulong Guarantee, bool IsDefault) Consistency(JsonMembers request)
+    {
+        if (request.Text("consistencyLevel").Length == 0)
+        {
+            return (ConsistencyLevel.Bounded, 0, true);
+        }
+
+        var level = request.RequiredEnum<ConsistencyLevel>("consistencyLevel");
+        return (level, level == ConsistencyLevel.Bounded ? Reading.ReadTimestampResolver.BoundedMark : 0, false);
+    }
 
     private static FieldSchema Field(CollectionSchema schema, JsonMembers search)
     {

@@ -59,7 +59,7 @@ public sealed class ChannelAppender(
                 {
                     var result = await handler.AppendAsync(channel.PChannel, assignment.Term, channel, messages, attempt, bounded.Token);
                     RememberTick(channel.PChannel, result.Tick);
-                    if (stations.IsEnabled && result.Earlier is null)
+                    if (stations.IsEnabled && result.IsWritten)
                     {
                         stations.Emit(new StationEvent(
                             Station.ChannelAppender, channel.Name, result.Tick, result.Position, messages.Length) { At = sent });

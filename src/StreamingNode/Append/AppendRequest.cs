@@ -19,13 +19,18 @@ internal sealed record AppendRequest(
     /// True if the request writes rows, deletes or an idempotency key. Control messages are exempt because they are small and may be needed
     /// to free space: the log cannot be truncated without flushes, drops and each collection's first message.
     /// </summary>
-    public bool IsSubjectToBackpressure => Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody);
+    public bool IsSubjectToBackpressure =>
+        Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody { IsImplied: false });
 
     /// <summary>Only such requests are rejected when memory is full, because deletes are the way to free it (Q15).</summary>
     public bool AddsRows => Bodies.Any(b => b is InsertBody);
 
-    public long Bytes =>
-        Bodies.Sum(b => b switch { InsertBody insert => insert.Rows.Bytes, DeleteBody delete => delete.Keys.Bytes, _ => 0 });
+    public long Bytes => Bodies.Sum(b => b switch
+    {
+        InsertBody insert => insert.Rows.Bytes,
+        DeleteBody { IsImplied: false } delete => delete.Keys.Bytes,
+        _ => 0,
+    });
 }
 
 /// <summary>The segments that a shard's parked appends wait for have been registered, or that has failed.</summary>

@@ -79,7 +79,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
         var owner = await WaitForOwnerBeforeAppendAsync(pchannel, term, ct);
         var acceptedAt = stations.IsEnabled ? time.GetTimestamp() : 0;
         var result = await owner.AppendAsync(channel, messages, attempt, ct);
-        if (stations.IsEnabled && result.Earlier is null)
+        if (stations.IsEnabled && result.IsWritten)
         {
             stations.Emit(new StationEvent(Station.AppendService, pchannel.Name, result.Tick, result.Position, messages.Length)
             {

@@ -127,8 +127,10 @@ internal sealed class ChannelOwner : IAsyncDisposable
             owner.Checkpointer =
                 checkpoints is null ? null : new RecoveryCheckpointer(channel, recovery, checkpoints, owner._archive, options, time);
             tail.ChargeTo(memory);
+            var inserted = new InsertedKeys(memory.InsertedKeys.Charge());
+            inserted.Recover(channel, tail.Last(int.MaxValue).Select(entry => entry.Message), collections, recovery.FlushedCollections);
             owner._running = owner.RunAsync(
-                ticks, new SegmentStage(assignment.Term, options, coordinator, recovery.Shards), time, stations);
+                ticks, new SegmentStage(assignment.Term, options, coordinator, recovery.Shards), inserted, time, stations);
             return owner;
         }
         catch
@@ -268,11 +270,12 @@ internal sealed class ChannelOwner : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync(TimeTickStage ticks, SegmentStage segments, TimeProvider time, IStationSink stations)
+    private async Task RunAsync(TimeTickStage ticks, SegmentStage segments, InsertedKeys inserted, TimeProvider time, IStationSink stations)
     {
+        using var keyMemory = inserted;
         var channel = _assignment.Channel;
         var sequencer = new Sequencer(channel, _assignment.Term, _writer, ticks, segments, _requests, _unacked.Writer, Tail,
-            _options, _throttle, _recent, _receipts, Checkpointer, time, stations);
+            _options, _throttle, _recent, _receipts, inserted, Checkpointer, time, stations);
         var tracker = new AckTracker(channel, _assignment.Term, _writer, _unacked.Reader, Tail, Backlog, stations);
         var loops =
             new List<Task> { sequencer.RunAsync(_stop.Token), tracker.RunAsync(_stop.Token), _writer.Stopped.WaitAsync(_stop.Token) };

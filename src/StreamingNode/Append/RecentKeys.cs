@@ -17,7 +17,7 @@ internal sealed class RecentKeys(int capacity, Timestamp completeAbove)
     {
         for (var row = 0; row < keys.Count; row++)
         {
-            var entry = (Hash(collection, RowBatch.KeyOf(keys, row)), tick);
+            var entry = (KeyHash.Of(keys, row, collection.Value), tick);
             if (_next == _ring.Count)
             {
                 _ring.Add(entry);
@@ -40,22 +40,10 @@ internal sealed class RecentKeys(int capacity, Timestamp completeAbove)
             return true;
         }
 
-        var hashes = Enumerable.Range(0, keys.Count).Select(row => Hash(collection, RowBatch.KeyOf(keys, row))).ToHashSet();
+        var hashes = Enumerable.Range(0, keys.Count).Select(row => KeyHash.Of(keys, row, collection.Value)).ToHashSet();
         return Enumerable.Range(1, _ring.Count)
             .Select(age => _ring[(_next - age + _ring.Count) % _ring.Count])
             .TakeWhile(entry => entry.Tick > since)
             .Any(entry => hashes.Contains(entry.Hash));
-    }
-
-    /// <summary>FNV-1a. The 32 bits of <see cref="PrimaryKey.StableHash"/> would make large batches collide on every attempt.</summary>
-    private static ulong Hash(CollectionId collection, PrimaryKey key)
-    {
-        var hash = ((ulong)collection.Value * 0x9E3779B97F4A7C15UL) + (ulong)key.Number;
-        foreach (var c in key.Text.AsSpan())
-        {
-            hash = (hash ^ c) * 0x100000001B3UL;
-        }
-
-        return hash;
     }
 }

@@ -27,6 +27,7 @@ namespace MiniMilvus.StreamingNode.Append;
 //   1. Take all waiting requests as one group.
 //   2. Ask the coordinator for a range of ticks for the whole group (TimeTickStage).
 //   3. For each request in turn: reject it if the backlog is too long, its schema is stale, or rows that it read have changed (S13).
+//      An insert comes with a delete of its keys, from which the keys that are known to be new are removed (InsertedKeys).
 //   4. Assign its rows to a growing segment, with CreateSegment and Flush messages where one begins or ends (SegmentStage).
 //      While a first segment is being registered, the requests of that shard are parked, and the others continue (ParkedAppends).
 //   5. Give each message the next tick. Several messages of a request become a transaction. Append them to the log as one batch.
@@ -55,12 +56,13 @@ internal sealed class Sequencer(
     BacklogThrottle backlog,
     RecentAppends recent,
     RecentReceipts receipts,
+    InsertedKeys inserted,
     RecoveryCheckpointer? checkpointer,
     TimeProvider time,
     IStationSink stations)
 {
     private readonly List<SequencerRequest> _group = [];
-    private readonly WriteConflicts _conflicts = new(options.RecentKeysMax, ticks.Last);
+    private readonly WriteConflicts _conflicts = new(options.RecentKeysMax, ticks.Last, inserted);
     private readonly ParkedAppends _parked = new(requests.Writer);
     private long _stampedAt;
     private long _placedAt;
@@ -283,13 +285,28 @@ internal sealed class Sequencer(
                 return;
             }
 
-            var (bodies, sealedIds) = await segments.PlaceAsync(request.Channel, request.Bodies, ct);
+            if (saved is null && request.Bodies is [CreateCollectionBody { StartsEmpty: true } create])
+            {
+                inserted.Track(request.Channel, create.Schema);
+            }
+
+            var needed = inserted.Trim(request.Channel, request.Bodies);
+            if (needed.IsEmpty && request.Attempt.Key is null)
+            {
+                // The request only had a condition to check.
+                _conflicts.Record(request.Channel, request.Bodies, grant.Next());
+                request.Done.TrySetResult(AppendResult.NothingWritten);
+                return;
+            }
+
+            var (bodies, sealedIds) = await segments.PlaceAsync(request.Channel, needed, ct);
             _placedAt = Now();
-            var messages = Stamp(request, bodies, grant);
+            var messages = Stamp(request, bodies, isTransaction: needed.Length > 1, grant);
             var written = await WriteAsync(messages, isRefusable: false, sealedIds, request.Done, ct);
             isWritten = true;
             backlog.Count(request);
-            _conflicts.Record(request.Bodies, messages[^1].TimeTick);
+            inserted.Record(request.Channel, needed);
+            _conflicts.Record(request.Channel, request.Bodies, messages[^1].TimeTick);
             recent.Add(request.Attempt.Id, messages[^1].TimeTick, request.Done.Task);
             if (messages[^1].Receipt is { } receipt)
             {
@@ -316,9 +333,9 @@ internal sealed class Sequencer(
     }
 
     /// <summary>Assigns ticks. Several messages become a transaction, identified by the tick of its first message.</summary>
-    private ImmutableArray<LogMessage> Stamp(AppendRequest request, ImmutableArray<MessageBody> bodies, TimeTickStage.TickGrant grant)
+    private ImmutableArray<LogMessage> Stamp(
+        AppendRequest request, ImmutableArray<MessageBody> bodies, bool isTransaction, TimeTickStage.TickGrant grant)
     {
-        var isTransaction = request.Bodies.Length > 1;
         if (isTransaction)
         {
             bodies = [new BeginTransactionBody(bodies.Length), .. bodies, new CommitTransactionBody()];

@@ -41,9 +41,10 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
             append.Traceparent = $"00-{trace.TraceId}-{trace.SpanId}-01";
         }
 
-        if (messages.OfType<DeleteBody>().FirstOrDefault()?.IfUnchangedSince is { } readAt)
+        if (messages.OfType<DeleteBody>().FirstOrDefault() is { IfUnchangedSince: { } readAt } delete)
         {
             append.IfUnchangedSince = readAt.Value;
+            append.Footprint = delete.Footprint is { } footprint ? new Footprint { Terms = { footprint.Terms } } : null;
         }
 
         append.Idempotency = attempt.Key is { } key ? StreamingWire.ToWire(key) : null;

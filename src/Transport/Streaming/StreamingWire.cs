@@ -40,7 +40,11 @@ internal static class StreamingWire
 
     public static IEnumerable<MessageBody> BodiesFromWire(Append append) => append.Messages.Select(BodyFromWire).Select(body =>
         body is DeleteBody delete && append.HasIfUnchangedSince
-            ? delete with { IfUnchangedSince = new Timestamp(append.IfUnchangedSince) }
+            ? delete with
+            {
+                IfUnchangedSince = new Timestamp(append.IfUnchangedSince),
+                Footprint = append.Footprint is { } footprint ? new FilterFootprint([.. footprint.Terms]) : null,
+            }
             : body);
 
     public static AppendAttempt AttemptFromWire(Append append) =>

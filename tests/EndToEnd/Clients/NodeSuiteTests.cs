@@ -12,6 +12,7 @@ public sealed partial class NodeSuiteTests
         ["compaction.mjs"] = [],
         ["fields.mjs"] = [],
         ["http.mjs"] = [],
+        ["retries.mjs"] = [],
         ["structs.mjs"] = ["AddCollectionStructField is UNIMPLEMENTED"],
         ["badinput.mjs"] = ["GetReplicateConfiguration is UNIMPLEMENTED"],
         ["answers.mjs"] = ["GetReplicateConfiguration is UNIMPLEMENTED"],

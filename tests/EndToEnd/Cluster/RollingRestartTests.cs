@@ -13,6 +13,9 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
     private static string Current => ServerProcess.Executable;
 
     [ConditionalFact<ReleaseBuilds>]
+    public Task Cluster_of_69bf1e6b_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("69bf1e6b", old: 7);
+
+    [LongFact("git", "tar")]
     public Task Cluster_of_16a4a0ea_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("16a4a0ea", old: 6);
 
     [LongFact("git", "tar")]

@@ -55,7 +55,7 @@ public sealed class RagUpgradeTests(ReleaseBuilds releases) : IAsyncLifetime
     }
 
     [ConditionalFact<ReleaseBuilds>]
-    public Task Store_of_16a4a0ea_keeps_its_passages_and_vectors_and_then_rejects_that_release() => UpgradeAsync(ReleaseBuilds.Previous);
+    public Task Store_of_16a4a0ea_keeps_its_passages_and_vectors_and_then_rejects_that_release() => UpgradeAsync("16a4a0ea");
 
     [LongFact("git", "tar")]
     public Task Store_of_e5a4b98e_keeps_its_passages_and_vectors_and_then_rejects_that_release() => UpgradeAsync("e5a4b98e");

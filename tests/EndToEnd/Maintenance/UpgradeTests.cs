@@ -14,7 +14,7 @@ namespace MiniMilvus.EndToEnd;
 public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
 {
     /// <summary>The index of the first request that is no write. A backup holds no idempotency keys.</summary>
-    private const int FirstRead = 3;
+    private const int FirstRead = 4;
 
     private const string Notes = """
         {"collectionName": "notes", "params": {"consistencyLevel": "Strong"},
@@ -31,6 +31,9 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         ("entities/insert", """{"collectionName": "notes", "data": [{"text": "Foxes hunt.", "page": 1}, {"text": "Straße"}]}""", "first"),
         ("collections/flush", """{"collectionName": "notes"}""", null),
         ("entities/insert", """{"collectionName": "notes", "data": [{"text": "Owls hunt at night.", "page": 2}]}""", "second"),
+        ("entities/insert", """{"collectionName": "twice", "data": [{"id": 1, "vector": [1, 2]}, {"id": 1, "vector": [3, 4]}]}""", "both"),
+        ("entities/query", """{"collectionName": "twice", "outputFields": ["count(*)"], "consistencyLevel": "Strong"}""", null),
+        ("entities/get", """{"collectionName": "twice", "id": [1], "consistencyLevel": "Strong"}""", null),
         ("entities/query", """{"collectionName": "notes", "filter": "id > 0", "outputFields": ["text", "page"]}""", null),
         ("entities/search", """{"collectionName": "notes", "data": ["hunt", "STRASSE"], "outputFields": ["text"]}""", null),
         ("entities/query", """{"collectionName": "fork", "outputFields": ["count(*)"], "consistencyLevel": "Strong"}""", null),
@@ -51,7 +54,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
     }
 
     [ConditionalFact<ReleaseBuilds>]
-    public async Task Folder_of_16a4a0ea_is_upgraded_and_then_rejects_that_release()
+    public async Task Folder_of_69bf1e6b_is_upgraded_and_then_rejects_that_release()
     {
         await UpgradeAsync();
 
@@ -60,7 +63,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
     }
 
     [ConditionalFact<ReleaseBuilds>]
-    public async Task Backup_of_16a4a0ea_is_restored()
+    public async Task Backup_of_69bf1e6b_is_restored()
     {
         var (previous, backup) = (await releases.ServerAsync(ReleaseBuilds.Previous), Path.Combine(_folder.Path, "backup"));
         await using (var old = await ServerProcess.StartAsync(["dotnet", previous, .. ServerProcess.Command(_folder.Data)[2..]]))
@@ -81,13 +84,16 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
     }
 
     [LongFact("git", "tar")]
+    public Task Folder_of_16a4a0ea_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("16a4a0ea");
+
+    [LongFact("git", "tar")]
     public Task Folder_of_e5a4b98e_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("e5a4b98e");
 
     [LongFact("git", "tar")]
     public Task Folder_of_23bdd3ef_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("23bdd3ef");
 
     [ConditionalFact<ReleaseAndMinio>]
-    public async Task Bucket_of_16a4a0ea_is_upgraded_and_then_needs_no_folder()
+    public async Task Bucket_of_69bf1e6b_is_upgraded_and_then_needs_no_folder()
     {
         await using var minio = await MinioServer.StartAsync();
         _settings =
@@ -134,7 +140,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
             Assert.Equal(0, await server.StopAsync());
         }
 
-        await RunAsync(" 0 damaged", "verify");
+        await RunAsync("DUPLICATES collection 'twice' in database 'default': 1 rows", "verify");
         var (code, output) = await Tools.RunAsync(TimeSpan.FromMinutes(1), previous[0], previous[1..]);
         Assert.NotEqual(0, code);
         Assert.Contains($"found {ProtocolVersion.Current}", output);
@@ -156,6 +162,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         await client.CreateAliasAsync("books", "live");
         await PostAsync(server, "users/create", """{"userName": "alice", "password": "Secret-123"}""");
         await PostAsync(server, "collections/create", Notes);
+        await PostAsync(server, "collections/create", """{"collectionName": "twice", "dimension": 2}""");
 
         var watermark = await books.SubscribeAsync(SubscriptionStart.Now).FirstAsync();
         await _ledger.InsertAsync(client, 3_000);

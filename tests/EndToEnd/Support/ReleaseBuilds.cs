@@ -5,8 +5,8 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>Programs of earlier releases, each built once from the repository's history.</summary>
 public sealed class ReleaseBuilds : ITestCondition, IDisposable
 {
-    /// <summary>Release 0.7.0.</summary>
-    public const string Previous = "16a4a0ea";
+    /// <summary>Release 0.8.0.</summary>
+    public const string Previous = "69bf1e6b";
 
     private readonly DataFolder _folder = new(isUnderTest: false);
     private readonly ConcurrentDictionary<(string Release, string Project), Task<string>> _builds = new();
@@ -17,7 +17,7 @@ public sealed class ReleaseBuilds : ITestCondition, IDisposable
             ? null
             : $"not applicable: this checkout lacks commit {Previous} (git fetch --unshallow gets it)");
 
-    /// <summary>MINIMILVUS_RELEASE_16a4a0ea, for example, may name the folder of an existing build.</summary>
+    /// <summary>MINIMILVUS_RELEASE_69bf1e6b, for example, may name the folder of an existing build.</summary>
     public async Task<string> ServerAsync(string release) => Path.Combine(
         Environment.GetEnvironmentVariable($"MINIMILVUS_RELEASE_{release}") ?? await _builds.GetOrAdd((release, "src/Host"), BuildAsync),
         "minimilvus.dll");

@@ -82,7 +82,7 @@ public sealed class SubscriptionHistoryTests : IAsyncLifetime, IStationSink
         using var live = await _server.FollowAsync("c", "s");
         var (before, during) = (live.Token, "");
         await _server.ImportAsync("c", 9, [9], fails: true);
-        await _server.ImportAsync("c", 1, [1, 2, 2, 3], meanwhile: async () =>
+        await _server.ImportAsync("c", 1, [1, 2, 3], meanwhile: async () =>
         {
             using var started = await _server.FollowAsync("c");
             during = started.Token;
@@ -93,7 +93,7 @@ public sealed class SubscriptionHistoryTests : IAsyncLifetime, IStationSink
         await _server.PostAsync("collections/truncate", s_collection);
         await _server.PostAsync("collections/release", s_collection);
 
-        string[] expected = ["delete 3", "insert 1=1", "insert 2=1", "insert 2=1", "upsert 1=2", "truncate"];
+        string[] expected = ["delete 3", "insert 1=1", "insert 2=1", "upsert 1=2", "truncate"];
         var events = await live.UntilAsync(await _server.NowAsync());
         Assert.Equal(expected, Lines(events));
         Assert.Equal(Event.Types.Source.Import, events[1].Source);
@@ -112,7 +112,7 @@ public sealed class SubscriptionHistoryTests : IAsyncLifetime, IStationSink
             Proxy = options.Proxy with { SubscriptionResumeWindow = TimeSpan.Zero },
         });
         var token = "";
-        await _server.ImportAsync("c", 1, [2, 1, 2], meanwhile: async () =>
+        await _server.ImportAsync("c", 1, [2, 1, 3], meanwhile: async () =>
         {
             await _server.WriteAsync("insert", "c", 0, [0]);
             await _server.PostAsync("collections/flush", s_collection);
@@ -123,7 +123,7 @@ public sealed class SubscriptionHistoryTests : IAsyncLifetime, IStationSink
 
         // The query nodes return the rows in key order.
         var events = await _server.ReadAsync(After(token));
-        Assert.Equal(["insert 1=1", "insert 2=1", "insert 2=1"], Lines(events));
+        Assert.Equal(["insert 1=1", "insert 2=1", "insert 3=1"], Lines(events));
         await SubscriptionServer.UntilAsync(async () =>
         {
             await _server.CompactAsync("c"); // The scan holds it back for a moment.

@@ -140,14 +140,16 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
 
     [Theory]
     [InlineData("upsert", "upsert 2=2, delete 1, truncate")]
-    [InlineData("insert", "insert 2=2, delete 1, delete 2, insert 2=2, truncate")]
+    [InlineData("insert", "insert 2=2, delete 1, truncate")]
+    [InlineData("duplicate", "insert 2=2, delete 1, delete 2, insert 2=2, truncate")]
     public async Task Delete_by_expression_spares_a_row_that_was_written_after_it_matched(string verb, string expected)
     {
         await StartAsync(options => options);
         await _server.CreateAsync("c", shards: 1);
         await _server.WriteAsync("insert", "c", 1, [1, 2]);
         (await _server.FollowAsync("c", "holds_the_log")).Dispose();
-        var start = await DeleteAsync(meanwhile: () => _server.WriteAsync(verb, "c", 2, [2]));
+        var start = await DeleteAsync(
+            meanwhile: () => verb == "duplicate" ? _server.AddDuplicatesAsync("c", 2, [2]) : _server.WriteAsync(verb, "c", 2, [2]));
         await _server.PostAsync("collections/truncate", new { collectionName = "c" });
 
         var events = await _server.ReadAsync(new() { CollectionName = "c", Timestamp = start });
@@ -172,7 +174,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         (startsBefore ? await _server.FollowAsync("c", "s") : null)?.Dispose();
         await DeleteAsync(meanwhile: async () =>
         {
-            await _server.WriteAsync("insert", "c", 2, [2]);
+            await _server.AddDuplicatesAsync("c", 2, [2]);
             await _server.WriteAsync("insert", "c", 2, [3]);
             using var reader = _server.Subscribe(new() { CollectionName = "c", Subscription = "s" });
             await reader.UntilAsync(await _server.NowAsync());

@@ -72,7 +72,10 @@ public sealed class SubscriptionModelTests(ITestOutputHelper output) : IAsyncLif
 
     private static string Line(string op, (string Partition, int Id, int V) row) => $"{$"{op} {row.Partition}".Trim()} {row.Id}={row.V}";
 
-    private int[] Keys(int countMax) => [.. Enumerable.Range(0, _random.Next(1, countMax)).Select(_ => _random.Next(25))];
+    /// <summary>Partitions may share a key only if writes name them.</summary>
+    private static string NameOf(string partition) => partition.Length > 0 ? partition : "_default";
+
+    private int[] Keys(int countMax) => [.. Enumerable.Range(0, _random.Next(1, countMax)).Select(_ => _random.Next(25)).Distinct()];
 
     private string Partition() => _partitions[_random.Next(_partitions.Count)];
 
@@ -87,30 +90,36 @@ public sealed class SubscriptionModelTests(ITestOutputHelper output) : IAsyncLif
 
     private Task InsertAsync() => WriteAsync("insert", Partition(), Keys(40));
 
-    private Task UpsertAsync() => WriteAsync("upsert", Partition(), [.. Keys(10).Distinct()]);
+    private Task UpsertAsync() => WriteAsync("upsert", Partition(), Keys(10));
 
     private async Task WriteAsync(string verb, string partition, int[] ids)
     {
         var v = ++_counter;
-        _retry = () => _server.WriteAsync(verb, Alias, v, ids, partition, key: $"key{v}");
+        _retry = () => _server.WriteAsync(verb, Alias, v, ids, NameOf(partition), key: $"key{v}");
         await _retry();
-        _rows.RemoveAll(row => verb == "upsert" && row.Partition == partition && ids.Contains(row.Id));
+        _rows.RemoveAll(row => row.Partition == partition && ids.Contains(row.Id));
         await AddRowsAsync(verb, partition, ids, v);
     }
 
     private Task RetryAsync() => _retry();
 
-    private Task DeleteAsync() => DeleteKeysAsync([.. Keys(6).Distinct()]);
+    private Task DeleteAsync() => DeleteKeysAsync(Keys(6));
 
-    private Task DeleteByValueAsync()
+    private async Task DeleteByValueAsync()
     {
         var v = _rows.Count > 0 ? _rows[_random.Next(_rows.Count)].V : 0;
-        return DeleteKeysAsync([.. _rows.Where(row => row.V == v && row.Id < 9).Select(row => row.Id).Distinct()], $"v == {v} and id < 9");
+        var passing = _rows.FindAll(row => row.V == v && row.Id < 9);
+        await _server.DeleteAsync(Alias, $"v == {v} and id < 9");
+        _rows.RemoveAll(passing.Contains);
+
+        // The event names the partition only if the key has a row in another.
+        await ExpectAsync(passing.Select(
+            row => $"{$"delete {(_rows.Exists(other => other.Id == row.Id) ? row.Partition : "")}".Trim()} {row.Id}"));
     }
 
-    private async Task DeleteKeysAsync(int[] ids, string? filter = null)
+    private async Task DeleteKeysAsync(int[] ids)
     {
-        await _server.DeleteAsync(Alias, filter ?? $"id in [{string.Join(',', ids)}]");
+        await _server.DeleteAsync(Alias, $"id in [{string.Join(',', ids)}]");
         _rows.RemoveAll(row => ids.Contains(row.Id));
         await ExpectAsync(ids.Select(id => $"delete {id}"));
     }
@@ -118,7 +127,8 @@ public sealed class SubscriptionModelTests(ITestOutputHelper output) : IAsyncLif
     private async Task ImportAsync()
     {
         var (partition, ids, v, fails) = (Partition(), Keys(60).ToList(), ++_counter, _random.Next(5) == 0);
-        await _server.ImportAsync(_name, v, ids, partition, fails: fails, meanwhile: async () =>
+        ids = [100 + v, .. ids.Except(_rows.Where(row => row.Partition == partition).Select(row => row.Id))];
+        await _server.ImportAsync(_name, v, ids, NameOf(partition), fails: fails, meanwhile: async () =>
         {
             if (_random.Next(5) == 0)
             {
@@ -200,7 +210,7 @@ public sealed class SubscriptionModelTests(ITestOutputHelper output) : IAsyncLif
         using var reader = await _server.FollowAsync(Alias);
         await _server.PostAsync("aliases/alter", new { collectionName = fork, aliasName = Alias });
         Assert.True((await reader.FailureAsync(before: await _server.NowAsync())).TooOld);
-        await _server.WriteAsync("insert", _name, -1, [1]);
+        await _server.WriteAsync("insert", _name, -1, [1], NameOf(""));
         _name = fork;
         await StartFromSnapshotAsync();
         await InsertAsync();

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using MiniMilvus.Contracts.Subscriptions;
+using MiniMilvus.Host.Tests.Keys;
 using MiniMilvus.Storage.Objects;
 using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 using Op = MiniMilvus.Contracts.Subscriptions.Event.Types.Op;
@@ -32,7 +33,7 @@ public sealed class SubscriptionRowTests : IAsyncLifetime
             id = v == 0 ? long.MinValue : Math.Min(v, 370), vector = new[] { v / 7f, v / 3f }, v,
             text = new string('x', v is 0 or > 360 ? 1500 : 0),
         }).ToList();
-        await _server.PostAsync("entities/insert", new { collectionName = "c", data });
+        await _server.Milvus.AddDuplicatesAsync("c", data);
         await _server.PostAsync("collections/flush", new { collectionName = "c" });
         await _server.PostAsync("collections/release", new { collectionName = "c" });
         Assert.Equal("", (await _server.Milvus.LoadCollectionAsync(new() { CollectionName = "c", SkipLoadDynamicField = true })).Reason);
@@ -64,7 +65,7 @@ public sealed class SubscriptionRowTests : IAsyncLifetime
         await _server.InitializeAsync();
         foreach (var seed in Enumerable.Range(1, Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 100 : 5))
         {
-            var source = new RandomCollection((route, body) => _server.PostAsync(route, JsonElement.Parse(body)), seed);
+            var source = new RandomCollection((route, body) => _server.PostAsync(route, JsonElement.Parse(body)), _server.Milvus, seed);
             await source.CreateAsync();
             (await _server.FollowAsync(source.Name, "s")).Dispose();
             for (var step = 0; step < 30; step++)
@@ -92,7 +93,7 @@ public sealed class SubscriptionRowTests : IAsyncLifetime
             var json = Json(change);
             var added = Items("rows").ConvertAll(row => new Row(change.Partition, $"{row.GetProperty("id")}",
                 [.. change.Fields.Where(f => !f.IsDynamic).Select(f => $"{f.FieldName}={row.GetProperty(f.FieldName)}")]));
-            var keys = change.Op == Op.Upsert ? added.ConvertAll(row => row.Key) : Items("keys").ConvertAll(key => $"{key}");
+            var keys = change.Op is Op.Insert or Op.Upsert ? added.ConvertAll(row => row.Key) : Items("keys").ConvertAll(key => $"{key}");
             rows.RemoveAll(row => (change.Partition.Length == 0 || change.Partition == row.Partition)
                 && (change.Op is Op.Truncate or Op.DropPartition || keys.Contains(row.Key)));
             rows.AddRange(added);

@@ -6,6 +6,7 @@ using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Host.Tests.Keys;
 
 namespace MiniMilvus.Host.Tests.Subscriptions;
 
@@ -155,6 +156,9 @@ public sealed class SubscriptionServer : IAsyncLifetime
     /// <summary>Inserts or upserts rows whose dynamic field "v" has the value.</summary>
     public Task WriteAsync(string verb, string name, int v, IEnumerable<int> ids, string partition = "", string? key = null) =>
         PostAsync($"entities/{verb}", new { collectionName = name, partitionName = partition, data = Rows(v, ids) }, key);
+
+    /// <inheritdoc cref="Duplicates.AddDuplicatesAsync"/>
+    public Task AddDuplicatesAsync(string name, int v, IEnumerable<int> ids) => Milvus.AddDuplicatesAsync(name, Rows(v, ids));
 
     /// <param name="meanwhile">Runs when the rows are in the log, but not yet visible.</param>
     public async Task ImportAsync(

@@ -41,10 +41,11 @@ internal static class Scenarios
         ["consistency"] = new(ConsistencyRun.Run),
         ["iterators"] = new(IteratorRun.Run, From(4, IteratorRun.LeftSnapshot, IteratorRun.IndexReplaced, Happened.SegmentEvicted)),
         ["updates"] = new(PartialUpsertRun.Run),
+        ["keys"] = new(KeyRun.Run, KeyRun.Required),
     };
 
     /// <summary>The scenarios that take turns in <c>fresh</c>.</summary>
-    public static readonly string[] Fresh = ["range", "backups", "moves", "range", "rot"];
+    public static readonly string[] Fresh = ["range", "backups", "moves", "range", "rot", "keys"];
 
     private static Func<int, IReadOnlyList<string>> From(int seedsMin, params string[] events) => seeds => seeds < seedsMin ? [] : events;
 

@@ -117,7 +117,8 @@ internal sealed class GoldenProbes(GoldenHolds holds, GoldenNames names) : SimSe
             PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages, AppendAttempt attempt,
             CancellationToken ct)
         {
-            var (owner, write) = (OwnerOf(term.Value), string.Join(", ", messages.Select(GoldenLog.Request)));
+            var requested = messages.Where(message => message is not DeleteBody { IsImplied: true });
+            var (owner, write) = (OwnerOf(term.Value), string.Join(", ", requested.Select(GoldenLog.Request)));
             try
             {
                 var result = await probes.TrackAsync(

@@ -46,6 +46,9 @@ internal sealed class WriteOp(int shards, int generation)
     /// <summary>By shard, when a read first returned one of its rows.</summary>
     public Dictionary<int, long> SeenAt { get; } = [];
 
+    /// <summary>Whether a shard may apply its rows more than once: it is a resent insert, or a replacement on several shards.</summary>
+    public bool MayRepeat { get; set; }
+
     public int Shards => shards;
 
     /// <summary>The server's life to which it was sent: in a later one it cannot be on its way any more.</summary>
@@ -63,8 +66,8 @@ internal sealed class KeyHistory(long key)
 
     public void ReplaceLast(WriteOp op, long? value) => _writes[^1] = (op, value);
 
-    /// <summary>Its last write has no certain outcome: nobody writes it until a later life of the server has been asked.</summary>
-    public bool IsUncertain => _writes.Count > 0 && _writes[^1].Op.Outcome is Outcome.Unknown or Outcome.Pending;
+    /// <summary>A write has no certain outcome and may still arrive, so no client writes the key. Only the last is ever settled.</summary>
+    public bool IsUncertain => _writes.Exists(write => write.Op.Outcome is Outcome.Unknown or Outcome.Pending);
 
     /// <summary>The values that a read at a snapshot may show.</summary>
     public HashSet<long?> At(ulong snapshot) => At(new ModelRead(snapshot));

@@ -102,7 +102,8 @@ internal sealed class Subscriber(SimWorld world, CollectionModel model, string n
             : change is { Source: Event.Types.Source.Snapshot, RowCount: > 0 } ? Happened.SnapshotStreamed : "a change was delivered");
         foreach (var (key, value) in model.RowsOf(change.Fields))
         {
-            if (_rows.TryGetValue(key, out var old) && (change.Op == Event.Types.Op.Insert || old == value))
+            if (_rows.TryGetValue(key, out var old) && old == value
+                && !model.Of(key).Writes.Any(write => write.Value == value && write.Op.MayRepeat))
             {
                 world.Violations.Add("C2 a change is delivered once", $"{what}: key {key} = {value} follows {old}");
             }

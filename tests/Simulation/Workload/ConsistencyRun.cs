@@ -20,11 +20,13 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
     private const string Name = "counters";
     private const int Keys = 4, Proxies = 2, WritesPerKey = 20;
 
-    private static readonly ConsistencyLevel[] s_levels =
-        [ConsistencyLevel.Strong, ConsistencyLevel.Session, ConsistencyLevel.Bounded, ConsistencyLevel.Eventually];
+    /// <summary>Null names no level. The collection is Bounded.</summary>
+    private static readonly ConsistencyLevel?[] s_levels =
+        [ConsistencyLevel.Strong, ConsistencyLevel.Session, ConsistencyLevel.Bounded, ConsistencyLevel.Eventually, null];
 
     // Each array has one value per key.
     private readonly long[] _acked = new long[Keys];
+    private readonly long[][] _ackedByProxy = [.. Enumerable.Range(0, Proxies).Select(_ => new long[Keys])];
     private readonly long[][] _seen = [.. Enumerable.Range(0, Proxies).Select(_ => new long[Keys])];
     private readonly Dictionary<(int Key, long Value), long[]> _ackedBeforeWrite = [];
     private readonly List<(long At, long[] Acked)> _acks = [];
@@ -74,10 +76,11 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
         foreach (var level in s_levels)
         {
             await WriteAsync(key: 0, count: 1);
-            var deadline = world.Scheduler.Now + TimeSpan.FromSeconds(level == ConsistencyLevel.Bounded ? 7 : 3).Ticks;
-            await client.UntilTrueAsync(
-                $"a {level} read that converges beside an idle shard", async () => (await ReadAsync(level, session: 1))?[0] == _acked[0]);
-            Require(isReplicated || world.Scheduler.Now < deadline, "Q1 an idle shard hides no write", $"{level} reads converged late");
+            var deadline = world.Scheduler.Now + TimeSpan.FromSeconds(level is ConsistencyLevel.Bounded or null ? 7 : 3).Ticks;
+            await client.UntilTrueAsync($"a {NameOf(level)} read that converges beside an idle shard",
+                async () => (await ReadAsync(level, session: 1))?[0] == _acked[0]);
+            Require(isReplicated || world.Scheduler.Now < deadline,
+                "Q1 an idle shard hides no write", $"{NameOf(level)} reads converged late");
         }
     }
 
@@ -91,7 +94,8 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
             await PauseAsync(200);
             foreach (var level in s_levels.Except([ConsistencyLevel.Session]))
             {
-                Require(await ReadAsync(level, 0) is not null, "Q1 a read does not wait for pending writes", $"a {level} read failed");
+                Require(await ReadAsync(level, 0) is not null,
+                    "Q1 a read does not wait for pending writes", $"a {NameOf(level)} read failed");
             }
         }
 
@@ -106,11 +110,18 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
             var (value, tick) = (_acked[key] + 1, 0UL);
             _ackedBeforeWrite[(key, value)] = [.. _acked];
             var request = new UpsertRequest { CollectionName = Name, NumRows = 1, FieldsData = { Wire.Fields([(key, value)]) } };
-            await client.UntilOkAsync("upsert", async (service, call) =>
+            await client.UntilTrueAsync("an upsert", async () =>
             {
-                var result = await service.Upsert(request.Sent(), call);
-                tick = result.Timestamp;
-                return result.Status;
+                var proxy = random.Next(Proxies);
+                var reply = await client.CallAsync(await world.ClusterAsync(), "upsert", mayLose: true,
+                    (service, call) => service.Upsert(request.Sent(), call), m => m.Status, world.NodesOf(Roles.Proxy)[proxy]);
+                if (reply.IsOk)
+                {
+                    tick = reply.Message!.Timestamp;
+                    _ackedByProxy[proxy][key] = value;
+                }
+
+                return reply.IsOk;
             });
             (_acked[key], _sessions[key]) = (value, (tick, value));
             _acks.Add((world.Scheduler.Now, [.. _acked]));
@@ -119,7 +130,7 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
     }
 
     /// <param name="session">The key whose writer reads.</param>
-    private async Task<long[]?> ReadAsync(ConsistencyLevel level, int session)
+    private async Task<long[]?> ReadAsync(ConsistencyLevel? level, int session)
     {
         var (cluster, proxy) = (await world.ClusterAsync(), random.Next(Proxies));
         var (began, own) = (world.Scheduler.Now, _sessions[session]);
@@ -127,22 +138,34 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
         {
             ConsistencyLevel.Strong => [("acked writes", [.. _acked]), .. _seen.Select(seen => ("all earlier reads", seen.ToArray()))],
             ConsistencyLevel.Session => [("its own writes", [.. Enumerable.Range(0, Keys).Select(key => key == session ? own.Value : 0)])],
-            ConsistencyLevel.Bounded =>
+            ConsistencyLevel.Bounded or null =>
                 [.. _acks.Where(a => a.At < began - TimeSpan.FromSeconds(5.1).Ticks).TakeLast(1).Select(a => ("old writes", a.Acked))],
             _ => [],
         };
-        if (level == ConsistencyLevel.Bounded || !isReplicated)
+        if (level is ConsistencyLevel.Bounded or null || !isReplicated)
         {
             required.Add(("the earlier reads of its proxy", [.. _seen[proxy]]));
         }
 
-        var guarantee = level == ConsistencyLevel.Session ? own.Tick : 0;
-        var search = Wire.Search(Name, "", new float[Wire.Dim], Keys, level, guarantee);
+        if (level is null)
+        {
+            required.Add(("the writes that its proxy has acked", [.. _ackedByProxy[proxy]]));
+        }
+
+        var guarantee = level switch
+        {
+            ConsistencyLevel.Session => own.Tick,
+            ConsistencyLevel.Bounded => 2UL,
+            _ => 0UL,
+        };
+        var search = Wire.Search(Name, "", new float[Wire.Dim], Keys, level ?? ConsistencyLevel.Bounded, guarantee);
+        var query = Wire.Query(Name, "id >= 0", level ?? ConsistencyLevel.Bounded, guarantee, count: false);
         search.OutputFields.Add("id");
+        query.UseDefaultConsistency = level is null; // The search only repeats the collection's level, as the Node SDK does.
         var reply = await client.CallAsync(cluster, "read", mayLose: false, async (service, call) =>
             random.Next(2) == 0 && await service.Search(search, call) is var hits
                 ? new QueryResults { Status = hits.Status, FieldsData = { hits.Results.FieldsData } }
-                : await service.Query(Wire.Query(Name, "id >= 0", level, guarantee, count: false), call), m => m.Status,
+                : await service.Query(query, call), m => m.Status,
             world.NodesOf(Roles.Proxy)[proxy]);
         if (!reply.IsOk)
         {
@@ -159,12 +182,14 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
         foreach (var (what, values) in required)
         {
             Require(found.Zip(values).All(pair => pair.First >= pair.Second), "Q1 a read includes " + what,
-                $"{level}: expected at least {string.Join(' ', values)}, found {string.Join(' ', found)}");
+                $"{NameOf(level)}: expected at least {string.Join(' ', values)}, found {string.Join(' ', found)}");
         }
 
         _reads++;
         return found;
     }
+
+    private static string NameOf(ConsistencyLevel? level) => level?.ToString() ?? "default";
 
     private Task PauseAsync(int millisecondsMax) => world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(1, millisecondsMax)));
 

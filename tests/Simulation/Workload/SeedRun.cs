@@ -50,7 +50,8 @@ internal sealed class SeedRun
             Happened.HandoffBesideRead, Happened.TailFellBehind, Happened.AppendRepeated, Happened.ClockSet, Happened.FilteredRead,
             Happened.DeleteByExpression, "a delete file was committed", "delete files were merged", "segments were compacted",
             Happened.ReadAtCut, Happened.TextSearch, Happened.KeyRetried, Happened.KeyRepeated, Happened.SubscriberResumed,
-            Happened.SnapshotStreamed, Happened.MachineLost, "a sealed segment got its index", "a segment was released",
+            Happened.InsertResent, Happened.SnapshotStreamed, Happened.MachineLost, "a sealed segment got its index",
+            "a segment was released",
             "a growing buffer was let go and read again", "a truncated log segment was collected", "an append was slowed",
             "an append was refused for want of room",
             "a shard waited for room for growing rows", "insert was refused with code 8",
@@ -202,15 +203,15 @@ internal sealed class SeedRun
             switch (random.Next(22))
             {
                 case < 5:
-                    await client.WriteAsync(model, "insert", New(random.Next(1, 6)));
+                    await client.InsertAsync(model, New(random.Next(1, 6)));
                     break;
                 case 5:
-                    await client.WriteAsync(model, "insert", New(random.Next(20, 60))); // More than one message: a transaction.
+                    await client.InsertAsync(model, New(random.Next(20, 60))); // More than one message: a transaction.
                     break;
                 case < 9:
                     if (Pick(model, random.Next(1, 5)) is { Count: > 0 } updated)
                     {
-                        await client.WriteAsync(model, "upsert", [.. updated.Select(k => (k, (long?)_nextValue++))]);
+                        await UpdateAsync(model, updated);
                     }
 
                     break;
@@ -266,6 +267,25 @@ internal sealed class SeedRun
                 var reply = await client.WriteAsync(model, "delete", [.. matching.Select(k => (k, (long?)null))],
                     expression: $"id in [{string.Join(',', picked)}] and v < {bound}");
                 Happened.Shared.Add(reply.IsOk ? Happened.DeleteByExpression : "a delete by expression had no certain end");
+            }
+        }
+
+        async Task UpdateAsync(CollectionModel model, List<long> keys)
+        {
+            List<(long Key, long? Value)> rows = [.. keys.Select(k => (k, (long?)_nextValue++))];
+            switch (random.Next(4))
+            {
+                case 0:
+                    await client.WriteAsync(model, "insert", [.. rows, .. New(random.Next(3))]);
+                    break;
+                case 1:
+                    var kept = random.Next(keys.Count + 1);
+                    await client.WriteAsync(model, "replace", [.. rows.Take(kept), .. keys.Skip(kept).Select(k => (k, (long?)null))],
+                        expression: $"id in [{string.Join(',', keys)}] and v >= 0");
+                    break;
+                default:
+                    await client.WriteAsync(model, "upsert", rows);
+                    break;
             }
         }
 

@@ -19,6 +19,7 @@ internal sealed class Happened : IDisposable
     public const string Compacted = "segments were compacted";
     public const string TextSearch = "a BM25 search had hits";
     public const string KeyRetried = "a write with an idempotency key succeeded after an unknown outcome";
+    public const string InsertResent = "an insert without an idempotency key succeeded after a lost reply";
     public const string KeyRepeated = "an idempotency key of an earlier life was recognized";
     public const string SubscriberResumed = "a subscriber resumed from its token";
     public const string SnapshotStreamed = "a subscriber received the rows of a snapshot";

@@ -39,13 +39,28 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
     /// <summary>The share of writes that carry an idempotency key. They are retried until they succeed.</summary>
     public double KeyRate { get; init; }
 
+    /// <summary>An insert as the SDKs send it: again after a lost reply, and without an idempotency key (S17).</summary>
+    public async Task InsertAsync(CollectionModel model, IReadOnlyList<(long Key, long? Value)> rows)
+    {
+        var reply = await WriteAsync(model, "insert", rows);
+        for (var attempt = 0; attempt < 3 && reply.IsLost; attempt++)
+        {
+            model.Of(rows[0].Key).Writes[^1].Op.MayRepeat = true;
+            reply = await WriteAsync(model, "insert", rows);
+            Happened.Shared.AddIf(reply.IsOk, Happened.InsertResent);
+        }
+    }
+
+    /// <param name="rpc">insert, upsert, delete, or replace: an upsert whose filter deletes the rows without a value.</param>
     public async Task<Reply<MutationResult>> WriteAsync(
         CollectionModel model, string rpc, IReadOnlyList<(long Key, long? Value)> rows, string partition = "", string? expression = null)
     {
         var cluster = await world.ClusterAsync();
         var key = random.NextDouble() < KeyRate ? $"{name}/{_keyed.Count}".Replace(' ', '-') : null;
-        var op = model.Begin(rows, cluster.Generation, reachesAllShards: key is not null);
-        var fields = Wire.Fields([.. rows.Select(r => (r.Key, r.Value ?? 0))], model.HasText).ToList();
+        var op = model.Begin(rows, cluster.Generation, reachesAllShards: key is not null || rpc == "replace");
+        op.MayRepeat = rpc == "replace" && model.Shards > 1;
+        List<(long, long)> written = [.. rows.Where(r => r.Value is not null).Select(r => (r.Key, r.Value ?? 0))];
+        var fields = written.Count == 0 ? [] : Wire.Fields(written, model.HasText).ToList();
         var reply = await SendAsync();
         if (key is not null)
         {
@@ -77,7 +92,7 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
                 call.RequestHeaders.Add(Contracts.IdempotencyHeaders.Key, key);
             }
 
-            var (collection, count) = (model.Name, (uint)rows.Count);
+            var (collection, count) = (model.Name, (uint)written.Count);
             return rpc switch
             {
                 "insert" => service.Insert(
@@ -85,6 +100,9 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
                         .Sent(), call),
                 "upsert" => service.Upsert(
                     new UpsertRequest { CollectionName = collection, PartitionName = partition, NumRows = count, FieldsData = { fields } }
+                        .Sent(), call),
+                "replace" => service.Upsert(
+                    new UpsertRequest { CollectionName = collection, NumRows = count, FieldsData = { fields }, ReplaceFilter = expression }
                         .Sent(), call),
                 _ => service.Delete(
                     new() { CollectionName = collection, Expr = expression ?? $"id in [{string.Join(',', rows.Select(r => r.Key))}]" },

@@ -10,7 +10,7 @@ public static class AutoIdProperties
     public const string AllowInsert = "allow_insert_auto_id";
 
     /// <summary>
-    /// Ours: keys are generated above this number, so that they meet none of those that a restored collection brought along.
+    /// Ours: the highest key that a restore brought along. Keys are generated above it, unless they would not be exact in JavaScript.
     /// </summary>
     public const string Above = "minimilvus.auto_id.above";
 

@@ -153,6 +153,10 @@ public sealed record CreateImport(string Database, string Collection, string Par
     /// <summary>If the collection has an import with this key, no other is created.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImportKey? Key { get; init; }
+
+    /// <inheritdoc cref="ImportRecord.NamesNoPartition"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool NamesNoPartition { get; init; }
 }
 
 /// <summary>

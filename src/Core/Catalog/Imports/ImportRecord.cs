@@ -29,6 +29,10 @@ public sealed record ImportRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Owner { get; init; }
 
+    /// <summary>Whether the default partition was chosen because the request named none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool NamesNoPartition { get; init; }
+
     public ImportState State { get; init; }
 
     /// <summary>Where the newest attempt writes its rows: whoever names another one has lost the import.</summary>

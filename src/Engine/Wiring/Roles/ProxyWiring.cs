@@ -30,12 +30,14 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             QueryNodes: process.IsAlone
                 ? new SingleQueryNode(QueryNodeAt(node.SessionAddress))
                 : new ReplicaRouter(node.Catalog, QueryNodeAt, node.Time),
+            Files: node.Files,
             Time: node.Time,
             Stations: process.Stations,
             Loggers: process.Logs,
             Options: node.Options.Proxy)
         {
             ReadClusterVersion = token => DeploymentMark.FindVersionAsync(meta, token),
+            ReadDeploymentId = token => DeploymentMark.FindIdAsync(meta, token),
             Imports = new ImportPlace(
                 process.Hooks.Imports(await OpenImportsAsync(node, ct)), process.CreatePool("import", 1), process.IsAlone),
             Subscriptions = new SubscriptionSources(

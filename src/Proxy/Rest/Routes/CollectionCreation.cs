@@ -33,7 +33,7 @@ internal static class CollectionCreation
             ShardsNum = Number(parameters, "shardsNum", 1),
             ConsistencyLevel = parameters?.Has("consistencyLevel") == true
                 ? parameters.RequiredEnum<ConsistencyLevel>("consistencyLevel")
-                : ConsistencyLevel.Bounded,
+                : ConsistencyLevel.Strong,
             NumPartitions = wire.Fields.Any(f => f.IsPartitionKey) ? Number(parameters, "partitionsNum", Partitions) : 0,
         };
         request.Properties.AddRange(r.Body.Pairs("properties"));

@@ -58,10 +58,14 @@ internal static class ReadRoutes
 
     private static QueryRequest Request(RestRequest r)
     {
-        var (level, isDefault) = SearchText.Consistency(r.Body);
+        var (level, guarantee, isDefault) = SearchText.Consistency(r.Body);
         var request = new QueryRequest
         {
-            DbName = r.Database, CollectionName = r.Collection, ConsistencyLevel = level, UseDefaultConsistency = isDefault,
+            DbName = r.Database,
+            CollectionName = r.Collection,
+            ConsistencyLevel = level,
+            GuaranteeTimestamp = guarantee,
+            UseDefaultConsistency = isDefault,
         };
         request.OutputFields.AddRange(r.Body.Has("outputFields") ? r.Body.Texts("outputFields") : ["*"]);
         request.PartitionNames.AddRange(r.Body.Texts("partitionNames"));

@@ -31,12 +31,13 @@ internal static class SearchRoutes
     {
         var schema = await r.KnownSchemaAsync();
         var limit = r.Body.Integer("limit", ReadRoutes.Limit);
-        var (level, isDefault) = SearchText.Consistency(r.Body);
+        var (level, guarantee, isDefault) = SearchText.Consistency(r.Body);
         var request = new HybridSearchRequest
         {
             DbName = r.Database,
             CollectionName = r.Collection,
             ConsistencyLevel = level,
+            GuaranteeTimestamp = guarantee,
             UseDefaultConsistency = isDefault,
             FunctionScore = SchemaText.Score(r.Body),
         };

@@ -17,6 +17,11 @@ internal static class WriteRoutes
 
     private static async ValueTask<RestAnswer> InsertAsync(RestRequest r)
     {
+        if (r.Body.Has("replaceFilter"))
+        {
+            throw r.Body.Unexpected("replaceFilter", "it only in entities/upsert");
+        }
+
         var empty = new InsertRequest { DbName = r.Database, CollectionName = r.Collection, PartitionName = r.Body.Text("partitionName") };
         var result = await r.WriteAsync(r.Service.Insert, empty, (request, schema, timestamp) =>
         {
@@ -39,14 +44,20 @@ internal static class WriteRoutes
             PartialUpdate = isPartial,
             FieldOps = { operations },
         };
+        if (r.Body.Has("replaceFilter"))
+        {
+            empty.ReplaceFilter = r.Body.Text("replaceFilter");
+            empty.ExprTemplateValues.Add(TemplateText.Values(r.Body));
+        }
+
         _ = r.Body.Raw("data"); // The repeat of a keyed request may be sent before its rows are read.
         var result = await r.WriteAsync(r.Service.Upsert, empty, (request, schema, timestamp) =>
         {
-            (var columns, request.NumRows) = RowReader.Read(r.Body, schema, isPartial);
+            (var columns, request.NumRows) = RowReader.Read(r.Body, schema, isPartial, mayBeEmpty: request.HasReplaceFilter);
             request.FieldsData.AddRange(columns);
             request.SchemaTimestamp = timestamp;
         });
-        return Written(r, "upsertCount", result.UpsertCnt, "upsertIds", result.IDs);
+        return Written(r, "upsertCount", result.UpsertCnt, "upsertIds", result.IDs, empty.HasReplaceFilter ? result.DeleteCnt : null);
     }
 
     private static FieldPartialUpdateOp Operation(JsonMembers json)
@@ -86,10 +97,16 @@ internal static class WriteRoutes
         return RestAnswer.Object(json => json.WriteNumber("deleteCount", result.DeleteCnt), NoCost);
     }
 
-    private static RestAnswer Written(RestRequest r, string count, long rows, string ids, IDs keys) => RestAnswer.Object(
+    private static RestAnswer Written(
+        RestRequest r, string count, long rows, string ids, IDs keys, long? deleted = null) => RestAnswer.Object(
         json =>
         {
             json.WriteNumber(count, rows);
+            if (deleted is not null)
+            {
+                json.WriteNumber("deleteCount", deleted.Value);
+            }
+
             json.WritePropertyName(ids);
             new RowWriter(r.TakesInt64).WriteKeys(json, keys);
         }, NoCost);

@@ -20,7 +20,9 @@ internal sealed class RowReader(CollectionSchema schema)
 
     /// <param name="body">Has the rows as <c>data</c>.</param>
     /// <param name="isPartial">A partial update: every row must name the same fields.</param>
-    public static (IReadOnlyList<FieldData> Columns, uint Rows) Read(JsonMembers body, CollectionSchema schema, bool isPartial = false)
+    /// <param name="mayBeEmpty">A replacement: the new version of a document may have no rows.</param>
+    public static (IReadOnlyList<FieldData> Columns, uint Rows) Read(
+        JsonMembers body, CollectionSchema schema, bool isPartial = false, bool mayBeEmpty = false)
     {
         var data = body.Raw("data");
         if (data.IsEmpty)
@@ -30,9 +32,12 @@ internal sealed class RowReader(CollectionSchema schema)
 
         var rows = new RowReader(schema);
         rows.ReadRows(data);
-        return rows.Count > 0
-            ? (rows.ToWire(isPartial), (uint)rows.Count)
-            : throw RestException.Rows("data: expected at least one row, found none");
+        if (rows.Count > 0)
+        {
+            return (rows.ToWire(isPartial), (uint)rows.Count);
+        }
+
+        return mayBeEmpty ? ([], 0) : throw RestException.Rows("data: expected at least one row, found none");
     }
 
     /// <summary>Rows so far.</summary>

@@ -149,7 +149,7 @@ internal sealed class ChangeStream(
     /// <returns>False if the commit dropped the collection.</returns>
     private async ValueTask<bool> SendCommitAsync(Commit commit, CancellationToken ct)
     {
-        var (at, isUpsert) = (commit.Tick, RowEvents.IsUpsert(commit));
+        var (at, upsert) = (commit.Tick, RowEvents.FindUpsert(commit));
         MoveTo(new Timestamp(at.Value - 1));
         for (var i = Math.Max(0, _token.MessagesDone - Math.Sign(_token.RowsDone)); i < commit.Messages.Count; i++)
         {
@@ -161,9 +161,10 @@ internal sealed class ChangeStream(
                     _token = _token with { Imports = _token.Imports.Add(new(insert.Partition, _token.Positions)) };
                     break;
                 case InsertBody { Partition.IsPart: false } insert when changes.NameAt(insert.Partition, at) is { } partition:
-                    await SendMessageAsync(new() { Op = isUpsert ? Op.Upsert : Op.Insert, Partition = partition }, insert.Rows, at, ct);
+                    var header = new Event { Op = upsert is null ? Op.Insert : Op.Upsert, Partition = partition };
+                    await SendMessageAsync(header, insert.Rows, at, ct);
                     break;
-                case DeleteBody delete when !isUpsert:
+                case DeleteBody { IsImplied: false } delete when upsert is null || i < upsert:
                     await SendDeleteAsync(delete, at, ct);
                     break;
                 case SchemaChangeBody change when change.Schema.Fields.Length > _token.FieldCount: // Every shard repeats it.
@@ -265,7 +266,7 @@ internal sealed class ChangeStream(
     {
         for (int first = (int)Math.Min(skipped, rows.Count), count = rows.Count; first < rows.Count;)
         {
-            count = Math.Min(count, rows.Count - first);
+            count = RowEvents.CountDistinct(rows.PrimaryKeyColumn, first, Math.Min(count, rows.Count - first));
             var some = count == rows.Count ? rows : rows.Take([.. Enumerable.Range(first, count)]);
             var isSent = await TrySendAsync(_rows.Of(header, Collection, some.Columns), tokenAfter(first + count), at, ct);
             (first, count) = isSent ? (first + count, count + (count / 8) + 1) : (first, count / 2);

@@ -3,6 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Subscriptions.Reading;
 
 namespace MiniMilvus.Proxy.Subscriptions.Events;
@@ -31,7 +32,7 @@ internal sealed class RacingDeletes(Timestamp since, LogHistory history, Startin
     public async ValueTask<(Column Deleted, IAsyncEnumerable<WrittenRows> Spared)> ResolveAsync(
         DeleteBody delete, Timestamp at, ImmutableArray<InsertMark> marks, CancellationToken ct)
     {
-        var keys = RowEvents.KeysOf(delete.Keys).ToHashSet();
+        var keys = KeyColumns.KeysOf(delete.Keys).ToHashSet();
         var partitions = changes.PartitionsAt(at).Select(p => p.Id).Where(delete.Partition.Covers).ToHashSet();
         var from = delete.MatchedAt >= since
             ? _inserts.First(insert => insert.Tick > delete.MatchedAt).Positions
@@ -49,14 +50,17 @@ internal sealed class RacingDeletes(Timestamp since, LogHistory history, Startin
 
         if (partitions.Count == 1) // An upsert replaces rows in its own partition only.
         {
-            await foreach (var upsert in spared.Where(written => RowEvents.IsUpsert(written.Commit)))
+            await foreach (var upsert in spared.Where(written => Replaces(written.Commit)))
             {
-                keys.ExceptWith(RowEvents.KeysOf(upsert.Rows.PrimaryKeyColumn)); // This also removes its rows from the spared ones.
+                keys.ExceptWith(KeyColumns.KeysOf(upsert.Rows.PrimaryKeyColumn)); // This also removes its rows from the spared ones.
             }
         }
 
-        int[] deleted = [.. RowEvents.KeysOf(delete.Keys).Index().Where(key => keys.Contains(key.Item)).Select(key => key.Index)];
+        int[] deleted = [.. KeyColumns.KeysOf(delete.Keys).Index().Where(key => keys.Contains(key.Item)).Select(key => key.Index)];
         return (delete.Keys.Take(deleted), spared);
+
+        static bool Replaces(Commit commit) =>
+            RowEvents.FindUpsert(commit) is not null || commit.Messages.Any(message => message.Body is DeleteBody { IsImplied: true });
 
         ValueTask<IAsyncEnumerable<WrittenRows>?> FindSparedAsync(ImmutableArray<LogPosition> positions) =>
             history.FindRowsAsync(positions, delete.MatchedAt, new Timestamp(at.Value - 1), IsSpared, ct);

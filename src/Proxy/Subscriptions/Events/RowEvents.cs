@@ -5,6 +5,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Subscriptions.Reading;
 using MiniMilvus.Proxy.Values;
@@ -37,22 +38,39 @@ internal sealed class RowEvents
         return rows;
     }
 
-    /// <summary>The log stores an upsert as a transaction that deletes keys and inserts rows with the same keys (S6).</summary>
-    public static bool IsUpsert(Commit commit)
+    /// <summary>
+    /// The log stores an upsert as a transaction that deletes keys and inserts rows with the same keys (S6). In a replacement, the deletes
+    /// of the other rows come first.
+    /// </summary>
+    /// <returns>The index of the upsert's first message, or null if the commit has no upsert.</returns>
+    public static int? FindUpsert(Commit commit)
     {
         if (commit.Messages.Count == 1)
         {
-            return false;
+            return null;
         }
 
-        var bodies = commit.Messages.Select(message => message.Body);
-        var deleted = bodies.OfType<DeleteBody>().SelectMany(delete => KeysOf(delete.Keys).Select(key => (delete.Partition, key)));
+        var bodies = commit.Messages.Select(message => message.Body).ToList();
+        var first = bodies.Count;
+        var unmatched = bodies.OfType<InsertBody>().Sum(insert => insert.Rows.Count);
+        while (unmatched > 0 && first > 0)
+        {
+            first--;
+            unmatched -= bodies[first] is DeleteBody { IsImplied: false } delete ? delete.Keys.Count : 0;
+        }
+
+        var deleted = bodies[first..].OfType<DeleteBody>().SelectMany(d => KeyColumns.KeysOf(d.Keys).Select(key => (d.Partition, key)));
         var inserted = bodies.OfType<InsertBody>()
-            .SelectMany(insert => KeysOf(insert.Rows.PrimaryKeyColumn).Select(key => (insert.Partition, key)));
-        return deleted.SequenceEqual(inserted);
+            .SelectMany(insert => KeyColumns.KeysOf(insert.Rows.PrimaryKeyColumn).Select(key => (insert.Partition, key)));
+        return unmatched == 0 && first < bodies.Count && deleted.SequenceEqual(inserted) ? first : null;
     }
 
-    public static IEnumerable<PrimaryKey> KeysOf(Column keys) => Enumerable.Range(0, keys.Count).Select(row => RowBatch.KeyOf(keys, row));
+    /// <summary>How many of these rows precede the first repeated key. An event ends there, so one write can apply it (S17).</summary>
+    public static int CountDistinct(Column keys, int first, int count)
+    {
+        var seen = new HashSet<ulong>();
+        return Enumerable.Range(first, count).TakeWhile(row => seen.Add(KeyHash.Of(keys, row, seed: 0))).Count();
+    }
 
     private static OutputFields FieldsOf(CollectionRecord collection, ImmutableArray<Column> columns)
     {

@@ -2,9 +2,8 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Segments;
 
-namespace MiniMilvus.DataNode.Compaction;
+namespace MiniMilvus.Segments.Compaction;
 
 /// <summary>
 /// A lookup table of the deletes in one file that apply to one partition. For each key, it stores the latest delete's commit timestamp

@@ -1,0 +1,35 @@
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace MiniMilvus.Host.Http;
+
+/// <summary>
+/// Ends the request body of a gRPC call once its only message has arrived. The library would wait for the client to end the stream, which
+/// the Node SDK 3.0.6 never does in a retry.
+/// </summary>
+/// <param name="messageBytes">Including the prefix. The library consumes nothing until it has the whole message.</param>
+internal sealed class SingleMessageReader(PipeReader body, long messageBytes) : PipeReader, IRequestBodyPipeFeature
+{
+    public PipeReader Reader => this;
+
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
+        EndAfterMessage(await body.ReadAsync(cancellationToken));
+
+    public override bool TryRead(out ReadResult result)
+    {
+        var hasResult = body.TryRead(out result);
+        result = EndAfterMessage(result);
+        return hasResult;
+    }
+
+    public override void AdvanceTo(SequencePosition consumed) => body.AdvanceTo(consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => body.AdvanceTo(consumed, examined);
+
+    public override void CancelPendingRead() => body.CancelPendingRead();
+
+    public override void Complete(Exception? exception = null) => body.Complete(exception);
+
+    private ReadResult EndAfterMessage(ReadResult read) =>
+        new(read.Buffer, read.IsCanceled, read.IsCompleted || read.Buffer.Length >= messageBytes);
+}

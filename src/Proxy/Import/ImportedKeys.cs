@@ -1,0 +1,78 @@
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Proxy.Keys;
+
+namespace MiniMilvus.Proxy.Import;
+
+/// <summary>
+/// Checks that publishing an import gives no key a second row (S17). Writes need not pause for this: one that follows an imported row
+/// replaces it, and one that precedes it is in the flushed files.
+/// </summary>
+internal sealed class ImportedKeys(ImportRecord import, FlushedKeys flushed)
+{
+    /// <summary>The hashes of this many keys take 80 MB. A shard with more is checked in several passes.</summary>
+    private const long PassRowsMax = 4_000_000;
+
+    /// <returns>What is wrong with the first key that has another row, or null.</returns>
+    public async ValueTask<string?> FindConflictAsync(CancellationToken ct)
+    {
+        var partition = import.Part.Whole;
+        var coversAllPartitions = import.NamesNoPartition && flushed.Collection.IsLoaded;
+        var parts = import.Parts.ToHashSet();
+        foreach (var shard in flushed.Segments.Where(s => coversAllPartitions || s.Partition.Whole == partition).GroupBy(s => s.Channel))
+        {
+            var imported = shard.Where(s => parts.Contains(s.Partition)).ToList();
+            var others = shard.Except(imported).Where(s => imported.Exists(own => FlushedKeys.MayHave(s, own.Keys))).ToList();
+            var passes = (int)((imported.Sum(s => s.Rows) + PassRowsMax - 1) / PassRowsMax);
+            for (var pass = 0; pass < passes; pass++)
+            {
+                if (await FindConflictAsync(imported, others, pass, passes, ct) is { } conflict)
+                {
+                    return conflict;
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private async ValueTask<string?> FindConflictAsync(
+        List<SegmentRecord> imported, List<SegmentRecord> others, int pass, int passes, CancellationToken ct)
+    {
+        var hashes = new HashSet<ulong>((int)(imported.Sum(s => s.Rows) / passes));
+        foreach (var (index, segment) in imported.Concat(others).Index())
+        {
+            var isImported = index < imported.Count;
+            var live = await flushed.OpenAsync(segment, ct);
+            foreach (var row in live.Rows())
+            {
+                var hash = KeyHash.Of(live.Keys, row, seed: 0);
+                if (hash % (ulong)passes != (ulong)pass || (isImported ? hashes.Add(hash) : !hashes.Contains(hash)))
+                {
+                    continue;
+                }
+
+                // Equal hashes do not prove that the keys are equal.
+                if ((await flushed.FindAsync(imported, live.Keys.Take([row]), ct)).Count > (isImported ? 1 : 0))
+                {
+                    return Describe(RowBatch.KeyOf(live.Keys, row), isImported ? null : segment);
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <param name="segment">The one that has the other row, or null if the import has both.</param>
+    private string Describe(PrimaryKey key, SegmentRecord? segment)
+    {
+        var field = flushed.Collection.Schema.PrimaryKey.Name;
+        return flushed.Collection.Partitions.FirstOrDefault(p => p.Id == segment?.Partition) switch
+        {
+            null => $"expected each primary key ('{field}') once in the files, found {key} twice",
+            { State: DdlState.Importing } => $"primary key {key} ('{field}') is also in the files of another running import",
+            var home => $"primary key {key} ('{field}') already has a row in partition '{home.Name}'; "
+                + "an import replaces no rows, so delete them first, or insert the new ones",
+        };
+    }
+}
