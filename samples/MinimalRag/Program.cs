@@ -33,7 +33,7 @@ catch (TypeInitializationException)
 
 using var embedder = new MiniLm();
 await using var db = await EmbeddedMilvus.OpenAsync("minimal-rag-data");
-using var store = new MilvusVectorStore(db.Client, new() { EmbeddingGenerator = embedder, ProbeEmbeddingModel = true });
+using var store = new MilvusVectorStore(db.Client, new() { EmbeddingGenerator = embedder });
 var passages = store.GetCollection<string, Passage>("passages");
 await passages.EnsureCollectionExistsAsync();
 

@@ -8,6 +8,7 @@ using Microsoft.ML.Tokenizers;
 internal sealed class MiniLm : IEmbeddingGenerator<string, Embedding<float>>
 {
     public const int Dimensions = 384;
+    private const string ModelId = "all-MiniLM-L6-v2";
     private readonly BertTokenizer _tokenizer = BertTokenizer.Create(Resource("vocab.txt"));
     private readonly InferenceSession _model;
 
@@ -25,7 +26,9 @@ internal sealed class MiniLm : IEmbeddingGenerator<string, Embedding<float>>
         IEnumerable<string> values, EmbeddingGenerationOptions? options = null, CancellationToken cancellationToken = default) =>
         Task.Run(() => new GeneratedEmbeddings<Embedding<float>>(values.Select(text => Embed(text, cancellationToken))), cancellationToken);
 
-    public object? GetService(Type serviceType, object? serviceKey = null) => null;
+    // The store records the id, and rejects another model.
+    public object? GetService(Type serviceType, object? serviceKey = null) =>
+        serviceType == typeof(EmbeddingGeneratorMetadata) ? new EmbeddingGeneratorMetadata(defaultModelId: ModelId) : null;
 
     public void Dispose() => _model.Dispose();
 
@@ -36,7 +39,7 @@ internal sealed class MiniLm : IEmbeddingGenerator<string, Embedding<float>>
         var ids = _tokenizer.EncodeToIds(text.ReplaceLineEndings(" "), maxTokenCount: 256, out _, out _);
         using var output = _model.Run([Input("input_ids", id => id), Input("attention_mask", _ => 1), Input("token_type_ids", _ => 0)]);
         var sum = output[0].AsEnumerable<float>().Chunk(Dimensions).Aggregate((a, b) => [.. a.Zip(b, (x, y) => x + y)]);
-        return new(sum) { ModelId = "all-MiniLM-L6-v2" }; // The store records the id, and rejects vectors of another model.
+        return new(sum) { ModelId = ModelId };
 
         NamedOnnxValue Input(string name, Func<int, long> value) =>
             NamedOnnxValue.CreateFromTensor(name, new DenseTensor<long>(ids.Select(value).ToArray(), [1, ids.Count]));

@@ -6,6 +6,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.AI;
 using Microsoft.Extensions.VectorData;
+using MiniMilvus.Client;
 using MiniMilvus.Rag;
 using MiniMilvus.Rag.Reading;
 using OpenAI;
@@ -39,10 +40,10 @@ var chat = app.Services.GetService<IChatClient>();
 var embedder = app.Services.GetRequiredService<IEmbeddingGenerator<string, Embedding<float>>>();
 var passages = app.Services.GetRequiredService<VectorStoreCollection<string, Passage>>();
 await passages.EnsureCollectionExistsAsync();
-using var writer = new SemaphoreSlim(1);
+var collection = app.Services.GetRequiredService<MilvusClient>().GetCollection("passages");
 
 app.MapGet("/", () => Results.File(Path.Combine(AppContext.BaseDirectory, "index.html"), "text/html"));
-app.MapGet("/documents", () => passages.GetAsync(p => p.Position == 0 && p.Text != null, int.MaxValue).Select(p => p.File).Order());
+app.MapGet("/documents", () => passages.GetAsync(p => p.Position == 0, int.MaxValue).Select(p => p.File).Order());
 app.MapPut("/documents", UploadAsync);
 app.MapDelete("/documents", (string name, CancellationToken ct) => ReplaceAsync(name, [], ct));
 app.MapPost("/search", async (Question question, CancellationToken ct) =>
@@ -63,51 +64,42 @@ async Task<IResult> UploadAsync(string name, Stream body, CancellationToken ct)
             Id = $"{name}#{i}", File = name, Position = i, Heading = p.Heading, Text = p.Text,
             Pages = p.FirstPage == p.LastPage ? $"{p.FirstPage}" : $"{p.FirstPage}–{p.LastPage}",
         })];
-        CheckSize(rows);
+        if (rows.Count > 7000)
+        {
+            throw new ArgumentException("too much text for one transaction; split the file");
+        }
 
-        // Embedding can take minutes, so it runs before the write lock is taken.
         var embeddings = await embedder.GenerateAsync(rows.Select(p => $"{p.Heading}\n{p.Text}"), cancellationToken: ct);
         rows.ForEach(p => p.Embedding = embeddings[p.Position]);
         await ReplaceAsync(name, rows, ct);
         return Results.Ok(new { passages = read.Count, read[0].Warning });
     }
-    catch (Exception e) when (e is UnreadableFileException or ArgumentException or BadHttpRequestException)
+    catch (Exception e) when (e is UnreadableFileException or ArgumentException or BadHttpRequestException
+        or MilvusException { ErrorCode: 1100 or 1102 }) // An invalid or oversized row.
     {
         return Results.Problem($"Cannot store {name} ({e.Message}). Nothing was changed.", statusCode: 400);
     }
 }
 
-// One upsert overwrites the old passages, and blanks those that are left over. It is one transaction, so neither a concurrent search
-// nor a crash can expose a mix of two versions.
-async Task ReplaceAsync(string name, List<Passage> current, CancellationToken ct)
+// One transaction writes the new passages and deletes the file's other rows, so neither a concurrent request nor a crash can expose a
+// mix of two versions. The vector store interface has no such operation, so this uses the database's own client.
+async Task ReplaceAsync(string name, List<Passage> rows, CancellationToken ct)
 {
-    await writer.WaitAsync(ct);
-    try
-    {
-        var tombstones = await passages.GetAsync(p => p.File == name && p.Position >= current.Count, int.MaxValue, null, ct)
-            .Select(p => new Passage { Id = p.Id, File = name, Position = p.Position }).ToListAsync(ct);
-        List<Passage> rows = [.. current, .. tombstones];
-        CheckSize(rows);
-        await passages.UpsertAsync(rows, CancellationToken.None); // A canceled write could still commit after the next one has begun.
-        await passages.DeleteAsync(tombstones.Select(p => p.Id), CancellationToken.None);
-    }
-    finally
-    {
-        writer.Release();
-    }
-}
-
-// The provider splits an upsert at 16 MiB.
-static void CheckSize(List<Passage> rows)
-{
-    if (rows.Sum(p => MiniLm.Dimensions * 4L + 100 + Encoding.UTF8.GetByteCount(p.Id + p.File + p.Heading + p.Text)) > 15 << 20)
-    {
-        throw new ArgumentException("too much text for one transaction; split the file");
-    }
+    FieldData[] columns =
+    [
+        FieldData.CreateVarChar(nameof(Passage.Id), rows.ConvertAll(p => p.Id)),
+        FieldData.CreateVarChar(nameof(Passage.File), rows.ConvertAll(p => p.File)),
+        FieldData.Create(nameof(Passage.Position), rows.ConvertAll(p => p.Position)),
+        FieldData.CreateVarChar(nameof(Passage.Heading), rows.ConvertAll(p => p.Heading)),
+        FieldData.CreateVarChar(nameof(Passage.Pages), rows.ConvertAll(p => p.Pages)),
+        FieldData.CreateVarChar(nameof(Passage.Text), rows.ConvertAll(p => p.Text)),
+        FieldData.CreateFloatVector(nameof(Passage.Embedding), rows.ConvertAll(p => p.Embedding!.Vector)),
+    ];
+    var replace = new UpsertParameters { ReplaceFilter = "File == {name}", FilterTemplates = { ["name"] = name } };
+    await collection.UpsertAsync(columns, replace, ct);
 }
 
 // Hybrid search fuses two rankings: by embedding, which finds paraphrases, and by BM25, which finds names and codes.
-// A tombstone has neither a vector nor words, so it is never found.
 async Task<List<Passage>> SearchAsync(string question, CancellationToken ct)
 {
     var embedding = await embedder.GenerateAsync(question, cancellationToken: ct);

@@ -13,7 +13,7 @@ public sealed partial class MilvusClient
     public Task<MilvusCollection> CreateCollectionAsync(
         string collectionName,
         IReadOnlyList<FieldSchema> fields,
-        ConsistencyLevel consistencyLevel = ConsistencyLevel.Session,
+        ConsistencyLevel consistencyLevel = ConsistencyLevel.Strong,
         int shardsNum = 1,
         CancellationToken cancellationToken = default) =>
         CreateCollectionAsync(
@@ -23,7 +23,7 @@ public sealed partial class MilvusClient
     public async Task<MilvusCollection> CreateCollectionAsync(
         string collectionName,
         CollectionSchema schema,
-        ConsistencyLevel consistencyLevel = ConsistencyLevel.Session,
+        ConsistencyLevel consistencyLevel = ConsistencyLevel.Strong,
         int shardsNum = 1,
         CancellationToken cancellationToken = default)
     {

@@ -5,7 +5,6 @@ using System.Text;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
-using Microsoft.Extensions.Logging;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Milvus;
@@ -28,7 +27,6 @@ public sealed partial class MilvusClient : IDisposable
     private static readonly TimeSpan DefaultPollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly GrpcChannel? _ownedChannel;
-    private readonly ILoggerFactory? _loggers;
     private readonly Metadata? _headers;
     private ulong _lastWrite;
 
@@ -71,11 +69,11 @@ public sealed partial class MilvusClient : IDisposable
 
     internal MilvusClient(MilvusClientOptions options, CallInvoker invoker, Uri? endpoint = null)
     {
-        _loggers = options.LoggerFactory;
-        invoker = invoker.Intercept(new CallInterceptor(options, invoker, endpoint));
+        var limits = new RetryLimits(options);
+        invoker = invoker.Intercept(new CallInterceptor(options, limits, invoker, endpoint));
         Service = new MilvusService.MilvusServiceClient(invoker);
         Subscriptions = new SubscriptionService.SubscriptionServiceClient(invoker);
-        SubscriptionReader = new SubscriptionReader(Subscriptions, options);
+        SubscriptionReader = new SubscriptionReader(Subscriptions, options, limits);
         Time = options.TimeProvider;
         var headers = new Metadata();
         if (options.Username is not null)
@@ -134,18 +132,6 @@ public sealed partial class MilvusClient : IDisposable
 
     /// <summary>Closes the connection, unless the channel was passed in.</summary>
     public void Dispose() => _ownedChannel?.Dispose();
-
-    /// <summary>A program without a logger sees the warning in its debugger's output.</summary>
-    internal void Warn(string text)
-    {
-        if (_loggers is null)
-        {
-            System.Diagnostics.Trace.TraceWarning(text);
-            return;
-        }
-
-        Log.Warning(_loggers.CreateLogger<MilvusClient>(), text);
-    }
 
     internal CallOptions Options(CancellationToken ct) => new(_headers, cancellationToken: ct);
 

@@ -45,7 +45,7 @@ public sealed record MilvusClientOptions
             ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(DefaultTimeout, TimeSpan.Zero);
             ArgumentOutOfRangeException.ThrowIfGreaterThan(DefaultTimeout, TimerMax);
         }
-        ArgumentOutOfRangeException.ThrowIfLessThan(Retry.MaxAttempts, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(Retry.MaxAttempts ?? 1, 1, "Retry.MaxAttempts");
         ArgumentOutOfRangeException.ThrowIfLessThan(Retry.InitialBackoff, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThan(Retry.MaxBackoff, Retry.InitialBackoff);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(Retry.MaxBackoff, TimerMax);

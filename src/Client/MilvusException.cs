@@ -27,8 +27,8 @@ public sealed class MilvusException : Exception
     public bool IsRetriable { get; }
 
     /// <summary>
-    /// The request may have taken effect. Check the result, or repeat the request only if it is idempotent. A repeated insert stores its
-    /// rows twice, even with the same keys; a repeated upsert does not.
+    /// The request may have taken effect. Check the result, or repeat the request only if it is idempotent. If the server generates the
+    /// primary keys, a repeated insert or upsert stores its rows twice unless it has the same idempotency key.
     /// </summary>
     public bool IsOutcomeUnknown => ErrorCode == TimeoutCode;
 

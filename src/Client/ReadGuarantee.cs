@@ -37,6 +37,11 @@ internal readonly record struct ReadGuarantee(WireLevel Level, ulong Timestamp, 
     /// </summary>
     public static ReadGuarantee OfFirstPage(ConsistencyLevel? level, ulong? timestamp, MilvusCollectionDescription collection)
     {
+        if (level is null && timestamp is null && collection.ConsistencyLevel is ConsistencyLevel.BoundedStaleness)
+        {
+            return new ReadGuarantee(WireLevel.Strong, Now, UseDefault: true); // Naming Bounded would allow it to miss recent writes.
+        }
+
         level ??= collection.ConsistencyLevel;
         return Of(level is ConsistencyLevel.Session ? ConsistencyLevel.Strong : level, timestamp, lastWrite: 0);
     }

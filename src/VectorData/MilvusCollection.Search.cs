@@ -107,19 +107,41 @@ public partial class MilvusCollection<TKey, TRecord>
 
     private async Task<ReadOnlyMemory<float>> EncodeQueryAsync(string operation, VectorField field, object value, CancellationToken ct)
     {
+        if (value is string text && EmbeddingProbe.AppliesTo(field))
+        {
+            return await EmbedTextAsync(operation, field, text, ct).ConfigureAwait(false);
+        }
+
         var vector = await field.EmbedQueryAsync(value, ct).ConfigureAwait(false);
         var (encoded, model) = (field.Encode(vector), VectorField.ModelIdOf(vector));
-        if (vector != value || model is not null) // The origin of a plain vector is unknown.
+        if (model is not null || (vector != value && field.ModelId is not null)) // The origin of a plain vector is unknown.
         {
-            var probe = vector != value && _options.ProbeEmbeddingModel
-                ? await EmbeddingProbe.OfAsync(field, ct).ConfigureAwait(false) : null;
-            await _remote.RunAsync(
-                operation, _ => _models.CheckSearchAsync(operation, new(field, model, probe), _options.ConsistencyLevel, ct), ct)
-                    .ConfigureAwait(false);
+            _models.Check(operation, [new(field, model)], await ReadModelsAsync(operation, ct).ConfigureAwait(false));
         }
 
         return encoded;
     }
+
+    private async Task<ReadOnlyMemory<float>> EmbedTextAsync(string operation, VectorField field, string text, CancellationToken ct)
+    {
+        var stored = await ReadModelsAsync(operation, ct).ConfigureAwait(false);
+        object vector;
+        EmbeddingProbe? probe = null;
+        if (EmbeddingModels.HasProbe(field, stored))
+        {
+            (vector, probe) = await EmbeddingProbe.WithQueryAsync(field, text, ct).ConfigureAwait(false);
+        }
+        else
+        {
+            vector = await field.EmbedQueryAsync(text, ct).ConfigureAwait(false);
+        }
+
+        _models.Check(operation, [new(field, VectorField.ModelIdOf(vector), probe)], stored);
+        return field.Encode(vector);
+    }
+
+    private Task<IReadOnlyDictionary<string, string>> ReadModelsAsync(string operation, CancellationToken ct) =>
+        _remote.RunAsync(operation, _ => _models.ReadForSearchAsync(_options.ConsistencyLevel, ct), ct);
 
     private static void CheckWindow(int top, int skip)
     {

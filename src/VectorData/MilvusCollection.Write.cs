@@ -6,8 +6,6 @@ namespace MiniMilvus.VectorData;
 /// <content>Upserts and deletes.</content>
 public partial class MilvusCollection<TKey, TRecord>
 {
-    private bool _hasWarnedOfUnsetKeys;
-
     /// <inheritdoc />
     public override Task UpsertAsync(TRecord record, CancellationToken cancellationToken = default)
     {
@@ -16,8 +14,8 @@ public partial class MilvusCollection<TKey, TRecord>
     }
 
     /// <summary>
-    /// Inserts or replaces records. If several have the same key, the last one is stored. A large batch is sent in several requests, so
-    /// a failure can leave a part of it written. Repeating the call is safe.
+    /// Inserts or replaces records, and sets the keys that are 0 or an empty Guid. If several have the same key, the last one is stored.
+    /// A large batch is sent in several requests, so a failure can leave a part of it written. Repeating the call is safe.
     /// </summary>
     public override async Task UpsertAsync(IEnumerable<TRecord> records, CancellationToken cancellationToken = default)
     {
@@ -28,25 +26,15 @@ public partial class MilvusCollection<TKey, TRecord>
             return;
         }
 
-        if (batch.RepeatsUnsetKey && !Interlocked.Exchange(ref _hasWarnedOfUnsetKeys, true))
-        {
-            _client.Warn($"Collection '{Name}': several records of one upsert have the key 0, so only the last is stored. "
-                + "Integer keys are not generated; set them, or use Guid keys.");
-        }
-
         // Before the embeddings are generated, which may cost money.
         await _remote.RunAsync("Upsert", _ => _setup.CheckSchemaOnceAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
         await batch.GenerateEmbeddingsAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var field in _mapper.Vectors.Where(_ => _options.ProbeEmbeddingModel))
-        {
-            if (await EmbeddingProbe.OfAsync(field, cancellationToken).ConfigureAwait(false) is { } probe)
-            {
-                batch.Models.Add(new(field, Probe: probe));
-            }
-        }
-
-        await _remote.RunAsync("Upsert", _ => _models.CheckWriteAsync("Upsert", batch.Models, cancellationToken), cancellationToken)
+        await _remote.RunAsync(
+            "Upsert", _ => _models.CheckWriteAsync("Upsert", batch.Models, batch.EmbeddedFields, cancellationToken), cancellationToken)
             .ConfigureAwait(false);
+
+        // Last, so that other processes have little time to take the same keys.
+        await batch.GenerateKeysAsync(_integerKeys, cancellationToken).ConfigureAwait(false);
         foreach (var columns in batch.Requests())
         {
             await _remote.RunAsync("Upsert", c => c.UpsertAsync(columns, cancellationToken: cancellationToken), cancellationToken)

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
 using Microsoft.Extensions.VectorData;
 using Microsoft.Extensions.VectorData.ProviderServices;
 using MiniMilvus.Client;
@@ -20,6 +21,7 @@ public partial class MilvusCollection<TKey, TRecord> : VectorStoreCollection<TKe
     private readonly RemoteCollection _remote;
     private readonly EmbeddingModels _models;
     private readonly CollectionSetup _setup;
+    private readonly IntegerKeys _integerKeys;
 
     /// <summary>Creates a handle without contacting the server.</summary>
     /// <param name="client">The connection. Disposing the collection does not dispose it.</param>
@@ -40,6 +42,7 @@ public partial class MilvusCollection<TKey, TRecord> : VectorStoreCollection<TKe
         _remote = new RemoteCollection(client, name);
         _models = new EmbeddingModels(client.GetCollection(StoredNames.OfCollection(name)), name, _mapper, client.Time);
         _setup = new CollectionSetup(client, name, _mapper, _models, _options);
+        _integerKeys = new IntegerKeys(_remote, _mapper, () => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
     }
 
     /// <inheritdoc />

@@ -18,12 +18,6 @@ public sealed class MilvusCollectionOptions : VectorStoreCollectionOptions
     /// </summary>
     public IReadOnlyDictionary<string, object>? AnalyzerParams { get; set; }
 
-    /// <summary>
-    /// Recognizes the embedding model by what it computes, and rejects any other. Each upsert and each search by text then calls the
-    /// generator once more, with a fixed text.
-    /// </summary>
-    public bool ProbeEmbeddingModel { get; set; }
-
     /// <summary>Generates the key of a record whose auto-generated key is <see cref="Guid.Empty"/>.</summary>
     public Func<Guid> KeyGenerator { get; set; } = Guid.CreateVersion7;
 

@@ -64,6 +64,5 @@ public sealed class MilvusVectorStore(MilvusClient client, MilvusVectorStoreOpti
         ConsistencyLevel = _options.ConsistencyLevel,
         Shards = _options.Shards,
         AnalyzerParams = _options.AnalyzerParams,
-        ProbeEmbeddingModel = _options.ProbeEmbeddingModel,
     };
 }

@@ -18,8 +18,5 @@ public sealed class MilvusVectorStoreOptions
     /// <inheritdoc cref="MilvusCollectionOptions.AnalyzerParams"/>
     public IReadOnlyDictionary<string, object>? AnalyzerParams { get; set; }
 
-    /// <inheritdoc cref="MilvusCollectionOptions.ProbeEmbeddingModel"/>
-    public bool ProbeEmbeddingModel { get; set; }
-
     internal MilvusVectorStoreOptions Copy() => (MilvusVectorStoreOptions)MemberwiseClone();
 }

@@ -12,6 +12,7 @@ public sealed class RetryTests
 {
     private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(1);
     private static readonly MilvusClientOptions s_noBackoff = new() { Retry = new() { InitialBackoff = TimeSpan.Zero } };
+    private static readonly RpcException s_broken = new(new Status(StatusCode.Unavailable, "connection lost"));
     private readonly FakeServer _server = new();
     private readonly ManualTime _time = new();
 
@@ -41,7 +42,7 @@ public sealed class RetryTests
     [InlineData(StatusCode.Unavailable, 7)]
     [InlineData(StatusCode.Unauthenticated, 1)]
     [InlineData(StatusCode.ResourceExhausted, 1)]
-    public async Task Only_reads_are_retried_after_a_transport_error_and_only_if_the_server_is_unavailable(StatusCode code, int reads)
+    public async Task Transport_error_is_retried_only_for_a_repeatable_request_to_an_unavailable_server(StatusCode code, int reads)
     {
         using var client = _server.Connect(s_noBackoff);
         var books = client.GetCollection("books");
@@ -49,6 +50,8 @@ public sealed class RetryTests
         await CheckAsync("Search", reads, () => books.SearchAsync("words", ["fox"], 1));
         await CheckAsync("HybridSearch", reads, () => books.HybridSearchAsync([], new RrfReranker(), 1));
         await CheckAsync("DescribeCollection", reads, () => books.DescribeAsync());
+        await CheckAsync("AlterAlias", reads, () => client.AlterAliasAsync("books", "library"));
+        await CheckAsync("RenameCollection", 1, () => books.RenameAsync("novels"));
         await CheckAsync("CheckHealth", 1, () => client.HealthAsync());
         await CheckAsync("Insert", 1, () => books.InsertAsync(RealServer.Rows(1)));
         await CheckAsync("Upsert", 1, () => books.UpsertAsync(RealServer.Rows(1)));
@@ -66,12 +69,55 @@ public sealed class RetryTests
     [Fact]
     public async Task Unknown_outcome_is_retried_under_one_key_if_the_server_deduplicates()
     {
-        var broken = new RpcException(new Status(StatusCode.Unavailable, "connection lost"));
-        _server.Reply("AllocTimestamp", broken, Timestamp(deduplicates: true));
-        _server.Reply("Insert", Reply(8, retriable: true), Reply(10001), broken, Reply(0));
+        _server.Reply("AllocTimestamp", s_broken, Timestamp(deduplicates: true));
+        _server.Reply("Insert", Reply(8, retriable: true), Reply(10001), s_broken, Reply(0));
         await InsertAsync(s_noBackoff);
         Assert.Equal([null, null, "first", "first", "42", "42"], _server.Headers.Select(h => h.GetValue(IdempotencyHeaders.SentAfter)));
         Assert.NotNull(Assert.Single(_server.Headers.Skip(2).Select(h => h.GetValue(IdempotencyHeaders.Key)).Distinct()));
+    }
+
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 1)]
+    public async Task Callers_key_is_sent_unchanged_and_retried_only_if_the_server_deduplicates(bool deduplicates, int attempts)
+    {
+        _server.Reply("AllocTimestamp", Timestamp(deduplicates)).Reply("Insert", Reply(10001), Reply(0));
+        using var client = _server.Connect(s_noBackoff);
+
+        await Record.ExceptionAsync(
+            () => client.GetCollection("books").InsertAsync(RealServer.Rows(1), new InsertParameters { IdempotencyKey = "order 7" }));
+
+        Assert.Equal(Enumerable.Repeat("order 7", attempts), _server.Headers.Skip(1).Select(headers => Assert.Single(headers).Value));
+    }
+
+    [Fact]
+    public async Task Server_that_has_answered_is_awaited_through_its_restart()
+    {
+        object[] restart = [.. Enumerable.Repeat(s_broken, 20), .. Enumerable.Repeat(Reply(1, retriable: true), 20)];
+        _server.Reply("AllocTimestamp", Timestamp(deduplicates: true)).Reply("Insert", [.. restart, Reply(8, retriable: true), Reply(0)]);
+        await InsertAsync(s_noBackoff);
+        Assert.Equal(42, _server.Requests.Count(r => r.Method == "Insert"));
+    }
+
+    [Fact]
+    public async Task Server_that_stays_down_is_awaited_until_the_timeout()
+    {
+        _server.Reply("AllocTimestamp", Timestamp(deduplicates: true)).Reply("Insert", s_broken);
+        var time = new SkippingTime();
+
+        var error = await Assert.ThrowsAsync<RpcException>(() => InsertAsync(new MilvusClientOptions { TimeProvider = time }));
+
+        Assert.Same(s_broken, error);
+        Assert.InRange(time.Delays.Sum(delay => delay.TotalSeconds), 298, 300);
+    }
+
+    [Fact]
+    public async Task Explicit_limit_of_attempts_also_applies_to_a_restart()
+    {
+        _server.Reply("AllocTimestamp", Timestamp(deduplicates: true)).Reply("Insert", s_broken, s_broken, s_broken, Reply(0));
+        var options = s_noBackoff with { Retry = s_noBackoff.Retry with { MaxAttempts = 3 } };
+        await Assert.ThrowsAsync<RpcException>(() => InsertAsync(options));
+        Assert.Equal(3, _server.Requests.Count(r => r.Method == "Insert"));
     }
 
     [Fact]
@@ -184,14 +230,16 @@ public sealed class RetryTests
         await client.GetCollection("books").InsertAsync(RealServer.Rows(1), cancellationToken: ct);
     }
 
-    /// <summary>Records each delay and ends it immediately.</summary>
+    /// <summary>Records each delay and ends it immediately. Its clock is the sum of the delays.</summary>
     private sealed class SkippingTime : TimeProvider
     {
         public List<TimeSpan> Delays { get; } = [];
 
+        public override long GetTimestamp() => (long)(Delays.Sum(delay => delay.TotalSeconds) * TimestampFrequency);
+
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
-            if (dueTime != Timeout.InfiniteTimeSpan)
+            if (dueTime != Timeout.InfiniteTimeSpan && state is not CancellationTokenSource)
             {
                 Delays.Add(dueTime);
                 dueTime = TimeSpan.Zero;

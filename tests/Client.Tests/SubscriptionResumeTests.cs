@@ -34,6 +34,18 @@ public sealed class SubscriptionResumeTests
     }
 
     [Fact]
+    public async Task First_connection_waits_for_the_restart_of_a_server_that_has_answered()
+    {
+        _calls.Scripts = new([[s_drop], .. Enumerable.Repeat<object[]>([Broken()], 20), [s_drop]]);
+        using var client = new MilvusClient(s_noBackoff, new FakeServer().Intercept(_calls));
+
+        await client.GetCollection("first").SubscribeAsync().ToListAsync();
+        await client.GetCollection("second").SubscribeAsync().ToListAsync();
+
+        Assert.Equal(22, _calls.Requests.Count);
+    }
+
+    [Fact]
     public async Task Running_stream_is_retried_until_the_default_timeout()
     {
         var time = new ManualTime();

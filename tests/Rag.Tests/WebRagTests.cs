@@ -1,6 +1,8 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using MiniMilvus.Client;
+using MiniMilvus.Host;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Rag.Tests;
@@ -90,6 +92,24 @@ public sealed class WebRagTests : IAsyncLifetime, IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => large);
         await app.WaitUntilReadyAsync(line => line.Contains("large.txt - 499", StringComparison.Ordinal), s_limit);
         Assert.Equal("""["small.txt"]""", await _http.GetStringAsync("documents"));
+    }
+
+    [Fact]
+    public async Task Shorter_version_leaves_no_old_passage_and_the_store_records_its_model()
+    {
+        await using (await StartAsync())
+        {
+            await PutAsync("a\"b.txt", string.Concat(Enumerable.Repeat("The depot stores 107 crates of rope. ", 60)));
+            await PutAsync("a\"b.txt", "The depot is closed.");
+            using var response = await _http.PostAsJsonAsync("search", new { text = "depot" });
+            var hits = (await response.Content.ReadFromJsonAsync<JsonArray>())!.Select(hit => $"{hit!["text"]}");
+            Assert.Equal(["The depot is closed.", "Hold the knob for ten seconds."], hits);
+        }
+
+        await using var server = await MiniMilvusServer.StartAsync(TestHost.In(_folder.Path), default);
+        using var client = new MilvusClient(new Uri($"http://{server.GrpcAddress}"));
+        var description = await client.GetCollection("passages").DescribeAsync();
+        Assert.Equal("all-MiniLM-L6-v2", description.Properties["minimilvus.embedding_model.Embedding"]);
     }
 
     [Fact]

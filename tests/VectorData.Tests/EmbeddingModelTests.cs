@@ -79,8 +79,8 @@ public sealed class EmbeddingModelTests(Database db)
         static Dictionary<string, object?> Row(long id, string model) => new() { ["Id"] = id, ["Text"] = "a", ["an image"] = Image(model) };
     }
 
-    [Fact]
-    public async Task Probe_recognizes_another_model_of_the_same_name_and_is_computed_only_on_request()
+    [Theory, InlineData("same"), InlineData(null)]
+    public async Task Another_model_with_the_same_id_or_none_is_recognized_by_its_vectors(string? id)
     {
         var (first, other) = (Probing("oe"), Probing("qo"));
         await first.EnsureCollectionExistsAsync();
@@ -91,18 +91,49 @@ public sealed class EmbeddingModelTests(Database db)
         await Assert.ThrowsAsync<VectorStoreException>(() => other.HybridSearchAsync("one", ["one"], 1).ToListAsync().AsTask());
         var error = await Assert.ThrowsAsync<VectorStoreException>(() => other.UpsertAsync(new Passage { Text = "two" }));
 
-        using var counter = new LetterCounter("qo", "same");
-        using var plain = new MilvusCollection<Guid, Passage>(db.Client, _name, new() { EmbeddingGenerator = counter });
-        await plain.UpsertAsync(new Passage { Text = "two" });
-        Assert.Equal(2, await plain.SearchAsync("one", 9).CountAsync());
-        Assert.Equal([1, 1], counter.BatchSizes);
-
         await db.Client.GetCollection(_name).AlterAsync(new Dictionary<string, string> { [error.Message.Split('\'')[^2]] = "" });
         await other.UpsertAsync(new Passage { Text = "four" });
         await Assert.ThrowsAsync<VectorStoreException>(() => first.UpsertAsync(new Passage { Text = "one" }));
 
         MilvusCollection<Guid, Passage> Probing(string letters) =>
-            new(db.Client, _name, new() { EmbeddingGenerator = new LetterCounter(letters, "same"), ProbeEmbeddingModel = true });
+            new(db.Client, _name, new() { EmbeddingGenerator = new LetterCounter(letters, id) });
+    }
+
+    [Fact]
+    public async Task Model_that_changes_behind_an_open_handle_is_noticed_without_a_second_call_per_search()
+    {
+        var (calls, vector) = (0, new float[] { 1, 0 });
+        using var generator = new Fake(_ => vector, () => calls++);
+        var passages = await db.CreateAsync<Guid, Passage>([new() { Text = "a" }], new() { EmbeddingGenerator = generator });
+        calls = 0;
+        Assert.Single(await passages.SearchAsync("a", 1).ToListAsync());
+        Assert.Equal(1, calls);
+
+        vector = [0, 1];
+        await Assert.ThrowsAsync<VectorStoreException>(() => passages.SearchAsync("a", 1).ToListAsync().AsTask());
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Fake_that_is_random_or_knows_only_certain_texts_is_not_probed(bool isRandom)
+    {
+        var (known, angle) = (new Dictionary<string, float[]> { ["a"] = [1, 0] }, 0f);
+        using var generator = new Fake(text => isRandom ? [MathF.Cos(++angle), MathF.Sin(angle)] : known[text], () => { });
+        var passages = await db.CreateAsync<Guid, Passage>([new() { Text = "a" }], new() { EmbeddingGenerator = generator });
+
+        await passages.UpsertAsync(new Passage { Text = "a" });
+
+        Assert.Equal(2, await passages.SearchAsync("a", 9).CountAsync());
+    }
+
+    [Fact]
+    public async Task Outage_during_the_probe_writes_no_rows_of_an_unknown_model()
+    {
+        using var generator = new Fake(text => text == "a" ? [1, 0] : throw new HttpRequestException("unavailable"), () => { });
+        var passages = await db.CreateAsync<Guid, Passage>([], new() { EmbeddingGenerator = generator });
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => passages.UpsertAsync(new Passage { Text = "a" }));
+
+        Assert.Empty(await passages.GetAsync(p => true, 1).ToListAsync());
     }
 
     private static Task<VectorStoreException> RejectedAsync(IAsyncEnumerable<object> hits) => RejectedAsync(hits.ToListAsync().AsTask());
@@ -116,4 +147,20 @@ public sealed class EmbeddingModelTests(Database db)
 
     private MilvusCollection<Guid, Passage> Open(string? configured, string? reported = null) =>
         new(db.Client, _name, new() { EmbeddingGenerator = new LetterCounter("ab", configured, reported) });
+
+    private sealed class Fake(Func<string, float[]> embed, Action onCall) : IEmbeddingGenerator<string, Embedding<float>>
+    {
+        public Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(
+            IEnumerable<string> values, EmbeddingGenerationOptions? options = null, CancellationToken cancellationToken = default)
+        {
+            onCall();
+            return Task.FromResult<GeneratedEmbeddings<Embedding<float>>>([.. values.Select(text => new Embedding<float>(embed(text)))]);
+        }
+
+        public object? GetService(Type serviceType, object? serviceKey = null) => null;
+
+        public void Dispose()
+        {
+        }
+    }
 }

@@ -39,7 +39,7 @@ public sealed class EmbeddingTests(Database db)
         var passages = await db.CreateAsync<Guid, Passage>(
             Enumerable.Range(0, 300).Select(i => new Passage { Text = i == 280 ? "b" : "a" }), new() { EmbeddingGenerator = generator });
 
-        Assert.Equal([256, 44], generator.BatchSizes);
+        Assert.Equal([256, 44, 1, 1], generator.BatchSizes); // The first probe is embedded twice.
         Assert.Equal("b", (await passages.SearchAsync("bb", 1).SingleAsync()).Record.Text);
         Assert.Equal("b", (await passages.SearchAsync(new float[] { 0, 1 }, 1).SingleAsync()).Record.Text);
         Assert.Equal("b", (await passages.HybridSearchAsync("bb", ["none"], 1).SingleAsync()).Record.Text);

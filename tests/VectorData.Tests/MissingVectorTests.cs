@@ -50,7 +50,7 @@ public sealed class MissingVectorTests(Database db)
         await rows.UpsertAsync([new Row { ["id"] = 1, ["title"] = "fox" }, new Row { ["id"] = 2, ["v"] = "a" }]);
         await rows.UpsertAsync(new Row { ["id"] = 3 });
 
-        Assert.Equal([1], generator.BatchSizes);
+        Assert.Equal([1, 1, 1], generator.BatchSizes); // One text, and the first probe twice.
         Assert.Equal(2, (await rows.SearchAsync("a", 5).SingleAsync()).Record["id"]);
         Assert.Equal([1, 2], await rows.HybridSearchAsync("a", ["fox"], 5).Select(h => (int)h.Record["id"]!).Order().ToListAsync());
     }

@@ -102,7 +102,7 @@ public sealed class RecordTests(Database db)
     public async Task Every_key_type_round_trips()
     {
         await CheckAsync(long.MinValue, long.MaxValue);
-        await CheckAsync(int.MinValue, 0);
+        await CheckAsync(int.MinValue, int.MaxValue);
         await CheckAsync("\"] or Id != \"", "ünï\\code\n😀");
         await CheckAsync(Guid.AllBitsSet, new Guid("603840bf-0000-4521-8b8e-000000000001"));
 

@@ -4,7 +4,7 @@ using MiniMilvus.Rag.Passages;
 namespace MiniMilvus.Rag.Store;
 
 /// <content>
-/// Atomic replacement (docs/replacing-documents.md). Each version of a file has its own rows. Row 0, the head, holds either the first
+/// Atomic replacement (see README.md). Each version of a file has its own rows. Row 0, the head, holds either the first
 /// passage or a marker that hides the whole version. One upsert swaps the heads of two versions, and an upsert is a log transaction.
 /// </content>
 internal sealed partial class PassageStore

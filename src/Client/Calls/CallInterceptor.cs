@@ -6,6 +6,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using MiniMilvus.Contracts;
 using MilvusStatus = MiniMilvus.Contracts.Wire.Common.Status;
 using WireMutationResult = MiniMilvus.Contracts.Wire.Milvus.MutationResult;
 
@@ -15,12 +16,19 @@ namespace MiniMilvus.Client;
 /// Every request passes through here. The interceptor applies the timeout, retries, logs and traces, and turns a failed Milvus status into
 /// a <see cref="MilvusException"/>.
 /// </summary>
-internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker invoker, Uri? endpoint) : Interceptor
+internal sealed class CallInterceptor(MilvusClientOptions settings, RetryLimits limits, CallInvoker invoker, Uri? endpoint) : Interceptor
 {
     private static readonly string[] s_readPrefixes = ["Search", "HybridSearch", "Query", "Describe", "Get", "Has", "List", "Show"];
 
+    /// <summary>A repeat of these requests succeeds, and changes nothing more.</summary>
+    private static readonly string[] s_repeatableChanges =
+    [
+        "AcknowledgeSubscription", "AlterAlias", "AlterCollection", "CreateAlias", "CreateCollection", "CreateIndex", "CreatePartition",
+        "DropSubscription", "Flush", "LoadCollection", "ReleaseCollection",
+    ];
+
     private readonly TimeProvider _time = settings.TimeProvider;
-    private readonly WriteKeys _keys = new(invoker, settings.TimeProvider);
+    private readonly WriteKeys _keys = new(invoker, limits, settings.TimeProvider);
     private readonly CallTracing _tracing = new(endpoint, settings.Database);
     private readonly ILogger _logger = (settings.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger<MilvusClient>();
 
@@ -34,15 +42,21 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
 
     /// <summary>
     /// A retriable status promises that the request had no effect. A broken connection promises nothing: the server may have applied a
-    /// write whose reply was lost (W14), so only reads and writes with an idempotency key are retried then.
+    /// request whose reply was lost (W14), so only reads and idempotent requests are retried then.
     /// </summary>
     private static bool IsSafeToRetry(string operation, Exception error, bool isIdempotent) => error switch
     {
         MilvusException { IsRetriable: true, IsOutcomeUnknown: false } => true,
         _ when isIdempotent => IsOutcomeUnknown(error),
-        RpcException { StatusCode: StatusCode.Unavailable } => s_readPrefixes.Any(p => operation.StartsWith(p, StringComparison.Ordinal)),
+        RpcException { StatusCode: StatusCode.Unavailable } rpc =>
+            IsRead(operation) || (WasNeverSent(rpc) && operation != "CheckHealth"),
         _ => false,
     };
+
+    private static bool IsRead(string operation) => s_readPrefixes.Any(prefix => operation.StartsWith(prefix, StringComparison.Ordinal));
+
+    private static bool WasNeverSent(RpcException error) => error.Status.DebugException
+        is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError };
 
     private static bool IsOutcomeUnknown(Exception error) =>
         error is MilvusException { IsOutcomeUnknown: true } or RpcException { StatusCode: StatusCode.Unavailable };
@@ -80,19 +94,27 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
         using var timeout = new CancellationTokenSource(settings.DefaultTimeout, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken, timeout.Token);
         var bounded = options.WithCancellationToken(either.Token);
-        var needsKey = typeof(T) == typeof(WireMutationResult) && settings.Retry.MaxAttempts > 1;
+        var mustAskServer = typeof(T) == typeof(WireMutationResult) && limits.HasAttemptsAfter(1);
+        var isIdempotent = s_repeatableChanges.Contains(operation);
+        var countedAttempts = 0;
         WriteKey? key = null;
         Exception? doubt = null;
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                if (needsKey)
+                if (mustAskServer)
                 {
-                    (key, needsKey) = (await _keys.NewAsync(bounded).ConfigureAwait(false), false);
+                    isIdempotent = await _keys.DoesServerDeduplicateAsync(bounded).ConfigureAwait(false);
+                    mustAskServer = false;
+                    if (isIdempotent && options.Headers?.Get(IdempotencyHeaders.Key) is null)
+                    {
+                        key = _keys.Generate();
+                    }
                 }
                 using var call = send(key?.AddTo(bounded, doubt is not null) ?? bounded);
                 var response = await call.ResponseAsync.ConfigureAwait(false);
+                limits.RecordAnswer();
                 MilvusException.ThrowIfFailed(response as MilvusStatus ?? StatusOf<T>.Read?.Invoke(response));
                 if (response is WireMutationResult written)
                 {
@@ -106,9 +128,20 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
                 var detail = $"{operation} did not complete within the client's DefaultTimeout of {settings.DefaultTimeout}.";
                 throw new RpcException(new Status(StatusCode.DeadlineExceeded, detail, e));
             }
-            catch (Exception e) when (IsSafeToRetry(operation, e, needsKey || key is not null) && Backoff(attempt, start) is { } delay)
+            catch (Exception e) when (IsSafeToRetry(operation, e, mustAskServer || isIdempotent)
+                && (limits.WaitsForRestart(e) || limits.HasAttemptsAfter(countedAttempts + 1))
+                && Backoff(attempt, start) is { } delay)
             {
-                doubt ??= key is not null && IsOutcomeUnknown(e) ? e : null;
+                if (!limits.WaitsForRestart(e))
+                {
+                    countedAttempts++;
+                }
+
+                if (isIdempotent && IsOutcomeUnknown(e))
+                {
+                    doubt ??= e;
+                }
+
                 var (_, reason) = Describe(e);
                 Log.Retrying(_logger, operation, attempt, delay.TotalMilliseconds, reason);
                 await PauseAsync(delay, options.CancellationToken).ConfigureAwait(false);
@@ -121,7 +154,7 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
         }
     }
 
-    /// <summary>The delay before the next attempt, or null if the attempts or the time are used up.</summary>
+    /// <summary>The delay before the next attempt, or null if that attempt would start after the timeout.</summary>
     private TimeSpan? Backoff(int attempt, long start)
     {
         var policy = settings.Retry;
@@ -129,8 +162,7 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
         // Jitter keeps clients that were rejected together from retrying together.
         var jitter = new Random(_time.GetTimestamp().GetHashCode()).NextDouble();
         var delay = TimeSpan.FromTicks((long)(ceiling * (1 - (jitter / 2))));
-        var hasTime = settings.DefaultTimeout == Timeout.InfiniteTimeSpan || _time.GetElapsedTime(start) + delay < settings.DefaultTimeout;
-        return attempt < policy.MaxAttempts && hasTime ? delay : null;
+        return limits.HasTimeAfter(_time.GetElapsedTime(start) + delay) ? delay : null;
     }
 
     /// <summary>Reports a cancellation as gRPC does, so that callers see one exception type whenever they cancel.</summary>

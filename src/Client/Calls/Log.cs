@@ -13,7 +13,4 @@ internal static partial class Log
 
     [LoggerMessage(9002, LogLevel.Warning, "{Operation}: attempt {Attempt} failed; retrying in {Milliseconds:F0} ms: {Reason}")]
     public static partial void Retrying(ILogger logger, string operation, int attempt, double milliseconds, string reason);
-
-    [LoggerMessage(9003, LogLevel.Warning, "{Text}")]
-    public static partial void Warning(ILogger logger, string text);
 }

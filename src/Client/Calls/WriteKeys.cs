@@ -25,7 +25,7 @@ internal sealed record WriteKey(string Text, ulong SentAfter)
 /// Generates idempotency keys if the server deduplicates writes. The server is asked before a write is sent and not after it has failed,
 /// because the server that answers then may be an upgrade of one that ignored the key.
 /// </summary>
-internal sealed class WriteKeys(CallInvoker invoker, TimeProvider time)
+internal sealed class WriteKeys(CallInvoker invoker, RetryLimits limits, TimeProvider time)
 {
     private static readonly TimeSpan s_answerLifetime = TimeSpan.FromSeconds(10);
 
@@ -33,16 +33,17 @@ internal sealed class WriteKeys(CallInvoker invoker, TimeProvider time)
     private volatile Answer? _answer;
     private ulong _timestamp;
 
-    /// <returns>Null if the server is not known to deduplicate.</returns>
-    public async ValueTask<WriteKey?> NewAsync(CallOptions options)
+    public async ValueTask<bool> DoesServerDeduplicateAsync(CallOptions options)
     {
         if (_answer is not { } answer || time.GetElapsedTime(answer.At) > s_answerLifetime)
         {
             _answer = answer = new Answer(await AskAsync(options).ConfigureAwait(false), time.GetTimestamp());
         }
 
-        return answer.Deduplicates ? new WriteKey(RandomNumberGenerator.GetHexString(32), Volatile.Read(ref _timestamp)) : null;
+        return answer.Deduplicates;
     }
+
+    public WriteKey Generate() => new(RandomNumberGenerator.GetHexString(32), Volatile.Read(ref _timestamp));
 
     /// <summary>Records a timestamp that the server has granted.</summary>
     public void Observe(ulong timestamp) => Volatile.Write(ref _timestamp, timestamp);
@@ -52,6 +53,7 @@ internal sealed class WriteKeys(CallInvoker invoker, TimeProvider time)
         try
         {
             var response = await _service.AllocTimestampAsync(new AllocTimestampRequest(), options).ConfigureAwait(false);
+            limits.RecordAnswer();
             MilvusException.ThrowIfFailed(response.Status);
             Observe(response.Timestamp);
             return response.Status?.ExtraInfo.ContainsKey(IdempotencyHeaders.Supported) == true;

@@ -1,6 +1,6 @@
-using System.Collections.ObjectModel;
 using System.Runtime.CompilerServices;
 using Grpc.Core;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 
 namespace MiniMilvus.Client;
@@ -8,31 +8,65 @@ namespace MiniMilvus.Client;
 /// <content>Inserts, upserts, deletes, flushes.</content>
 public sealed partial class MilvusCollection
 {
-    /// <summary>Inserts rows, given as columns. When it returns, the rows are durable.</summary>
+    /// <summary>Inserts rows, given as columns. A row replaces the row with the same key. When it returns, the rows are durable.</summary>
+    public Task<MutationResult> InsertAsync(
+        IReadOnlyList<FieldData> data, string? partitionName = null, CancellationToken cancellationToken = default) =>
+        InsertAsync(data, new InsertParameters { PartitionName = partitionName }, cancellationToken);
+
+    /// <inheritdoc cref="InsertAsync(IReadOnlyList{FieldData}, string?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // A second argument of null is a partition name.
     public async Task<MutationResult> InsertAsync(
-        IReadOnlyList<FieldData> data, string? partitionName = null, CancellationToken cancellationToken = default)
+        IReadOnlyList<FieldData> data, InsertParameters parameters, CancellationToken cancellationToken = default)
     {
-        var request = new InsertRequest { CollectionName = Name, PartitionName = partitionName ?? "", NumRows = RowCount(data) };
+        ArgumentNullException.ThrowIfNull(parameters);
+        var request = new InsertRequest { CollectionName = Name, PartitionName = parameters.PartitionName ?? "", NumRows = RowCount(data) };
         request.FieldsData.AddRange(DynamicColumns.ToWire(data));
-        return await WriteAsync(_client.Service.InsertAsync(request, _client.Options(cancellationToken))).ConfigureAwait(false);
+        var options = WriteOptions(parameters.IdempotencyKey, cancellationToken);
+        return await WriteAsync(_client.Service.InsertAsync(request, options)).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Replaces rows of a partition by primary key, or inserts them. This is idempotent unless the server generates the keys, in which
     /// case repeating it stores the rows again.
     /// </summary>
+    public Task<MutationResult> UpsertAsync(
+        IReadOnlyList<FieldData> data, string? partitionName = null, CancellationToken cancellationToken = default) =>
+        UpsertAsync(data, new UpsertParameters { PartitionName = partitionName }, cancellationToken);
+
+    /// <summary>An upsert that may update only some fields, or replace all rows that pass a filter.</summary>
+    [OverloadResolutionPriority(-1)] // A second argument of null is a partition name.
     public async Task<MutationResult> UpsertAsync(
-        IReadOnlyList<FieldData> data, string? partitionName = null, CancellationToken cancellationToken = default)
+        IReadOnlyList<FieldData> data, UpsertParameters parameters, CancellationToken cancellationToken = default)
     {
-        var request = new UpsertRequest { CollectionName = Name, PartitionName = partitionName ?? "", NumRows = RowCount(data) };
-        request.FieldsData.AddRange(DynamicColumns.ToWire(data));
-        return await WriteAsync(_client.Service.UpsertAsync(request, _client.Options(cancellationToken))).ConfigureAwait(false);
+        ArgumentNullException.ThrowIfNull(data);
+        ArgumentNullException.ThrowIfNull(parameters);
+        var request = new UpsertRequest
+        {
+            CollectionName = Name,
+            PartitionName = parameters.PartitionName ?? "",
+            PartialUpdate = parameters.PartialUpdate,
+        };
+        request.ExprTemplateValues.AddTemplates(parameters.FilterTemplates);
+        if (parameters.ReplaceFilter is { } filter)
+        {
+            request.ReplaceFilter = filter;
+        }
+
+        // A replacement without rows sends no columns, because an empty column of vectors has no dimension.
+        if (!request.HasReplaceFilter || data.Any(column => column.RowCount > 0))
+        {
+            request.NumRows = RowCount(data);
+            request.FieldsData.AddRange(DynamicColumns.ToWire(data));
+        }
+
+        var options = WriteOptions(parameters.IdempotencyKey, cancellationToken);
+        return await WriteAsync(_client.Service.UpsertAsync(request, options)).ConfigureAwait(false);
     }
 
     /// <summary>Deletes the rows that match a filter, for example <c>id in [1, 2]</c>.</summary>
     public Task<MutationResult> DeleteAsync(
         string expression, string? partitionName = null, CancellationToken cancellationToken = default) =>
-        DeleteAsync(expression, ReadOnlyDictionary<string, object>.Empty, partitionName, cancellationToken);
+        DeleteAsync(expression, new DeleteParameters { PartitionName = partitionName }, cancellationToken);
 
     /// <summary>Deletes the rows that match a filter with placeholders, for example <c>id in {ids}</c>.</summary>
     [OverloadResolutionPriority(-1)] // DeleteAsync(expression, null) passes a partition name.
@@ -41,9 +75,18 @@ public sealed partial class MilvusCollection
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(filterTemplates);
-        var request = new DeleteRequest { CollectionName = Name, Expr = expression, PartitionName = partitionName ?? "" };
-        request.ExprTemplateValues.AddTemplates(filterTemplates);
-        return WriteAsync(_client.Service.DeleteAsync(request, _client.Options(cancellationToken)));
+        var parameters = new DeleteParameters { PartitionName = partitionName, FilterTemplates = filterTemplates };
+        return DeleteAsync(expression, parameters, cancellationToken);
+    }
+
+    /// <summary>Deletes the rows that match a filter.</summary>
+    [OverloadResolutionPriority(-2)]
+    public Task<MutationResult> DeleteAsync(string expression, DeleteParameters parameters, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(parameters);
+        var request = new DeleteRequest { CollectionName = Name, Expr = expression, PartitionName = parameters.PartitionName ?? "" };
+        request.ExprTemplateValues.AddTemplates(parameters.FilterTemplates);
+        return WriteAsync(_client.Service.DeleteAsync(request, WriteOptions(parameters.IdempotencyKey, cancellationToken)));
     }
 
     /// <summary>Seals the growing segments and waits until they are written to storage.</summary>
@@ -78,6 +121,23 @@ public sealed partial class MilvusCollection
         var response = await call.ConfigureAwait(false);
         _client.WroteAt(response.Timestamp);
         return new MutationResult(response);
+    }
+
+    private CallOptions WriteOptions(string? idempotencyKey, CancellationToken ct)
+    {
+        var options = _client.Options(ct);
+        if (idempotencyKey is null)
+        {
+            return options;
+        }
+
+        // The server would take an empty key for none, and a header cannot hold other characters.
+        if (string.IsNullOrWhiteSpace(idempotencyKey) || idempotencyKey.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+        {
+            throw new ArgumentException($"IdempotencyKey: expected printable ASCII characters, found '{idempotencyKey}'.");
+        }
+
+        return options.WithHeaders([.. options.Headers ?? Metadata.Empty, new Metadata.Entry(IdempotencyHeaders.Key, idempotencyKey)]);
     }
 
     private static uint RowCount(IReadOnlyList<FieldData> data)

@@ -14,7 +14,7 @@ public sealed partial class MilvusCollection
     internal MilvusCollection(MilvusClient client, string name) => (_client, Name) = (client, name);
 
     /// <summary>The name used in requests.</summary>
-    public string Name { get; }
+    public string Name { get; private set; }
 
     /// <summary>The schema, aliases and properties. Error: code 100, no such collection.</summary>
     public async Task<MilvusCollectionDescription> DescribeAsync(CancellationToken cancellationToken = default)
@@ -26,6 +26,14 @@ public sealed partial class MilvusCollection
 
     /// <summary>Drops the collection with its rows.</summary>
     public Task DropAsync(CancellationToken cancellationToken = default) => _client.DropCollectionAsync(Name, cancellationToken);
+
+    /// <summary>Renames the collection. Its aliases and this handle follow it; other handles keep the old name.</summary>
+    public async Task RenameAsync(string newName, CancellationToken cancellationToken = default)
+    {
+        var request = new RenameCollectionRequest { OldName = Name, NewName = newName };
+        await _client.Service.RenameCollectionAsync(request, _client.Options(cancellationToken)).ConfigureAwait(false);
+        Name = newName;
+    }
 
     /// <summary>
     /// The row count, exact while the collection is loaded. Otherwise it counts only flushed rows, possibly including deleted ones.

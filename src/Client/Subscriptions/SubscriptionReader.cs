@@ -8,7 +8,8 @@ using MiniMilvus.Core.Concurrency;
 namespace MiniMilvus.Client;
 
 /// <summary>Joins successive Subscribe calls into one stream. Each call starts at the token of the last delivered event.</summary>
-internal sealed class SubscriptionReader(SubscriptionService.SubscriptionServiceClient service, MilvusClientOptions settings)
+internal sealed class SubscriptionReader(
+    SubscriptionService.SubscriptionServiceClient service, MilvusClientOptions settings, RetryLimits limits)
 {
     private readonly TimeProvider _time = settings.TimeProvider;
     private readonly ILogger _logger = (settings.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger<MilvusClient>();
@@ -23,6 +24,7 @@ internal sealed class SubscriptionReader(SubscriptionService.SubscriptionService
             using var call = service.Subscribe(token is null ? start : new(start) { Token = token }, headers, cancellationToken: ct);
             while (await NextAsync(call.ResponseStream, hasStarted: token is not null).ConfigureAwait(false) is { } response)
             {
+                limits.RecordAnswer();
                 foreach (var wire in response.Events)
                 {
                     ct.ThrowIfCancellationRequested();
@@ -50,7 +52,7 @@ internal sealed class SubscriptionReader(SubscriptionService.SubscriptionService
             {
                 ct.ThrowIfCancellationRequested();
                 failingSince = failures++ == 0 ? _time.GetTimestamp() : failingSince;
-                if (!MayRetry(hasStarted, failures, failingSince))
+                if (!MayRetry(e, hasStarted, failures, failingSince))
                 {
                     throw;
                 }
@@ -70,7 +72,7 @@ internal sealed class SubscriptionReader(SubscriptionService.SubscriptionService
         or RpcException { StatusCode: StatusCode.Unavailable or StatusCode.Internal or StatusCode.Cancelled };
 
     /// <summary>A wrong address fails as quickly as in any other read, whereas a running stream waits for a server to restart.</summary>
-    private bool MayRetry(bool hasStarted, int failures, long failingSince) =>
-        (failures < settings.Retry.MaxAttempts || (hasStarted && settings.Retry.MaxAttempts > 1))
-        && (settings.DefaultTimeout == Timeout.InfiniteTimeSpan || _time.GetElapsedTime(failingSince) < settings.DefaultTimeout);
+    private bool MayRetry(Exception error, bool hasStarted, int failures, long failingSince) =>
+        (limits.HasAttemptsAfter(failures) || limits.WaitsForRestart(error) || (hasStarted && limits.HasAttemptsAfter(1)))
+        && limits.HasTimeAfter(_time.GetElapsedTime(failingSince));
 }

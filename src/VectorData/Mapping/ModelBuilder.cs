@@ -27,6 +27,9 @@ internal sealed class ModelBuilder()
         return VectorField.Supports(type);
     }
 
+    protected override bool SupportsKeyAutoGeneration(Type keyPropertyType) =>
+        keyPropertyType == typeof(Guid) || keyPropertyType == typeof(long) || keyPropertyType == typeof(int);
+
     protected override void ValidateKeyProperty(KeyPropertyModel keyProperty)
     {
         base.ValidateKeyProperty(keyProperty);

@@ -67,6 +67,16 @@ internal sealed class VectorField(VectorPropertyModel property)
         : throw new NotSupportedException(
             VectorDataStrings.InvalidSearchInputAndNoEmbeddingGeneratorWasConfigured(value.GetType(), TypeNames));
 
+    /// <summary>Generates one embedding for each input, in one call.</summary>
+    public async Task<IReadOnlyList<Embedding>> EmbedAsync(IReadOnlyList<object?> inputs, CancellationToken ct)
+    {
+        var embeddings = await property.GenerateEmbeddingsAsync(inputs, ct).ConfigureAwait(false);
+        return embeddings.Count == inputs.Count
+            ? embeddings
+            : throw new InvalidOperationException(
+                $"Embedding generator of '{property.ModelName}': expected {inputs.Count} vectors, found {embeddings.Count}.");
+    }
+
     /// <summary>An empty vector stands for null.</summary>
     public FieldData Column(ReadOnlyMemory<float>[] vectors)
     {

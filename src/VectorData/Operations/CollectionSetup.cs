@@ -33,7 +33,7 @@ internal sealed class CollectionSetup(
 
         var actual = await StoredSchemaAsync(ct).ConfigureAwait(false);
         var missing = FieldsToAdd("CreateCollection", actual);
-        await models.CheckWriteAsync("CreateCollection", [], ct).ConfigureAwait(false);
+        await models.CheckWriteAsync("CreateCollection", reported: [], embedded: [], ct).ConfigureAwait(false);
         foreach (var field in missing)
         {
             await AddAsync(field, ct).ConfigureAwait(false);

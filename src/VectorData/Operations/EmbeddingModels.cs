@@ -6,7 +6,6 @@ using MiniMilvus.VectorData.Mapping;
 namespace MiniMilvus.VectorData.Operations;
 
 /// <summary>A field and the model id in its embedding. That can differ from the generator's, which may be a deployment name.</summary>
-/// <remarks>It has a probe only with <see cref="MilvusCollectionOptions.ProbeEmbeddingModel"/>.</remarks>
 internal readonly record struct ModelUse(VectorField Field, string? Reported = null, EmbeddingProbe? Probe = null);
 
 /// <summary>
@@ -32,7 +31,7 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
         Dictionary<string, string> missing = [];
         foreach (var (field, reported, probe) in uses)
         {
-            RequireProbe(field, $"minimilvus.embedding_probe.{field.Name}", probe);
+            RequireProbe(field, ProbeProperty(field), probe);
             var key = $"minimilvus.embedding_model.{field.Name}";
             if (field.ModelId is { } configured)
             {
@@ -90,11 +89,32 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
     }
 
     /// <summary>Also stores the models of fields that have none, if the user may alter the collection.</summary>
-    public async Task CheckWriteAsync(string operation, IEnumerable<ModelUse> reported, CancellationToken ct)
+    /// <remarks>It probes the <paramref name="embedded"/> fields, whose generator has produced the vectors to be written.</remarks>
+    public async Task CheckWriteAsync(
+        string operation, IEnumerable<ModelUse> reported, IEnumerable<VectorField> embedded, CancellationToken ct)
     {
         List<ModelUse> uses = [.. Configured, .. reported];
-        if (uses.Count == 0
-            || Check(operation, uses, await ReadAsync(ct).ConfigureAwait(false)) is not { Count: > 0 } missing || _isAlterDenied)
+        var probed = embedded.Where(EmbeddingProbe.AppliesTo).ToList();
+        if (uses.Count == 0 && probed.Count == 0)
+        {
+            return;
+        }
+
+        var stored = await ReadAsync(ct).ConfigureAwait(false);
+        foreach (var field in probed)
+        {
+            if (HasProbe(field, stored))
+            {
+                uses.Add(new(field, Probe: await EmbeddingProbe.OfAsync(field, ct).ConfigureAwait(false)));
+            }
+            else if (!_isAlterDenied)
+            {
+                uses.Add(new(field, Probe: await EmbeddingProbe.FirstOfAsync(field, ct).ConfigureAwait(false)));
+            }
+        }
+
+        var missing = Check(operation, uses, stored);
+        if (missing.Count == 0 || _isAlterDenied)
         {
             return;
         }
@@ -112,26 +132,26 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
     }
 
     /// <summary>Only a Strong search needs the coordinator. While it is unreachable, the others use the properties last read.</summary>
-    public async Task CheckSearchAsync(string operation, ModelUse use, ConsistencyLevel level, CancellationToken ct)
+    public async Task<IReadOnlyDictionary<string, string>> ReadForSearchAsync(ConsistencyLevel level, CancellationToken ct)
     {
-        if ((use.Field.ModelId ?? use.Reported) is null && use.Probe is null)
-        {
-            return;
-        }
-
         var fallback = level == ConsistencyLevel.Strong ? null : _lastRead;
         using var timeout = new CancellationTokenSource(fallback is null ? Timeout.InfiniteTimeSpan : s_refreshTimeout, time);
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            Check(operation, [use], await ReadAsync(bounded.Token).ConfigureAwait(false));
+            return await ReadAsync(bounded.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (fallback is not null && e is MilvusException or RpcException or OperationCanceledException)
         {
             ct.ThrowIfCancellationRequested();
-            Check(operation, [use], fallback);
+            return fallback;
         }
     }
+
+    public static bool HasProbe(VectorField field, IReadOnlyDictionary<string, string> stored) =>
+        stored.GetValueOrDefault(ProbeProperty(field)) is { Length: > 0 };
+
+    private static string ProbeProperty(VectorField field) => $"minimilvus.embedding_probe.{field.Name}";
 
     private static string[] Ids(string? list) => list?.Split(',', StringSplitOptions.TrimEntries) ?? [];
 

@@ -14,12 +14,36 @@ internal sealed class EmbeddingProbe(float[] start)
     /// <summary>Other hardware and int8 weights stay above this cosine similarity. Unrelated models are near 0.</summary>
     private const double SimilarityMin = 0.98;
 
-    /// <summary>Null unless the property holds text for a generator.</summary>
-    public static async Task<EmbeddingProbe?> OfAsync(VectorField field, CancellationToken ct) =>
-        field.IsGenerated && field.Property.Type == typeof(string)
-            && field.Encode(await field.EmbedQueryAsync(Text, ct).ConfigureAwait(false)) is var vector
-            ? new EmbeddingProbe(vector[..Math.Min(vector.Length, DimensionsMax)].ToArray())
-            : null;
+    /// <summary>Whether the property holds text for a generator.</summary>
+    public static bool AppliesTo(VectorField field) => field.IsGenerated && field.Property.Type == typeof(string);
+
+    public static async Task<EmbeddingProbe> OfAsync(VectorField field, CancellationToken ct) =>
+        Of(field, await field.EmbedQueryAsync(Text, ct).ConfigureAwait(false));
+
+    /// <summary>
+    /// The probe for a collection that has none. Null if the generator cannot be recognized by one, like the fakes in tests that know only
+    /// certain texts or return random vectors.
+    /// </summary>
+    public static async Task<EmbeddingProbe?> FirstOfAsync(VectorField field, CancellationToken ct)
+    {
+        try
+        {
+            var first = await OfAsync(field, ct).ConfigureAwait(false);
+            var again = await OfAsync(field, ct).ConfigureAwait(false);
+            return again.Matches(first.Encode()) ? first : null;
+        }
+        catch (Exception e) when (e is KeyNotFoundException or ArgumentException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Embeds a query and the fixed text in one call, so that a search makes no further round trip.</summary>
+    public static async Task<(object Vector, EmbeddingProbe Probe)> WithQueryAsync(VectorField field, string query, CancellationToken ct)
+    {
+        var embeddings = await field.EmbedAsync([query, Text], ct).ConfigureAwait(false);
+        return (embeddings[0], Of(field, embeddings[1]));
+    }
 
     public string Encode() => string.Join(',', start.Select(value => value.ToString("G4", CultureInfo.InvariantCulture)));
 
@@ -30,5 +54,11 @@ internal sealed class EmbeddingProbe(float[] start)
         return other.Length == start.Length && Dot(start, other) >= SimilarityMin * Math.Sqrt(Dot(start, start) * Dot(other, other));
 
         static double Dot(float[] a, float[] b) => a.Zip(b, (x, y) => (double)x * y).Sum();
+    }
+
+    private static EmbeddingProbe Of(VectorField field, object embedding)
+    {
+        var vector = field.Encode(embedding);
+        return new EmbeddingProbe(vector[..Math.Min(vector.Length, DimensionsMax)].ToArray());
     }
 }

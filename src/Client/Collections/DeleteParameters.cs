@@ -1,0 +1,14 @@
+namespace MiniMilvus.Client;
+
+/// <summary>Options of a delete.</summary>
+public sealed class DeleteParameters
+{
+    /// <summary>The partition, or null for all partitions.</summary>
+    public string? PartitionName { get; set; }
+
+    /// <inheritdoc cref="InsertParameters.IdempotencyKey"/>
+    public string? IdempotencyKey { get; set; }
+
+    /// <summary>Values for the placeholders in the filter, such as <c>{ids}</c>.</summary>
+    public IDictionary<string, object> FilterTemplates { get; init; } = new Dictionary<string, object>(StringComparer.Ordinal);
+}
