@@ -55,6 +55,12 @@ jobs:
       - name: The index on Arm
         if: matrix.os == 'macos-latest'
         run: dotnet test tests/Index.Tests --filter Speed=Slow
+      - name: The pipeline, which runs until it is stopped
+        shell: bash
+        run: |
+          dotnet run -c Release --project samples/Pipeline -- --model hashing > pipeline.log &
+          until grep -q 'up to date' pipeline.log; do kill -0 $!; sleep 2; done
+          kill $!
 
   containers:
     runs-on: ubuntu-24.04

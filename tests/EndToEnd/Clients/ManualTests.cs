@@ -35,7 +35,7 @@ public sealed class ManualTests
     public async Task Recipes_run_as_printed()
     {
         // The first page starts the server.
-        string[] pages = ["operating/configuration", "full-text-search", "operating/tenants", "replacing-documents"];
+        string[] pages = ["operating/configuration", "full-text-search", "operating/tenants", "api"];
         await using var shell = new ManualShell();
         await shell.RunAsync(ManualShell.Functions);
         await shell.RunAsync(pages.SelectMany(page => ManualShell.Blocks($"docs/{page}.md")));

@@ -95,25 +95,19 @@ public sealed class RecipeTests : IAsyncLifetime
     }
 
     [ToolFact("sh", "curl", "jq")]
-    public async Task Recipes_export_all_rows_and_change_the_model_and_the_index()
+    public async Task Recipes_export_all_rows_and_change_the_index()
     {
         await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[0]);
         await CreateBooksAsync();
         await AssertStopsAsync("dump missing none", "missing");
         await AssertStopsAsync("MILVUS_TOKEN=; dump books none", "auth check");
-        await _shell.RunAsync(_recipes[1..4]);
+        await _shell.RunAsync(_recipes[1]);
         var exported = (await File.ReadAllLinesAsync(Path.Combine(_shell.Folder, "books.jsonl"))).Select(line => JsonNode.Parse(line)!);
         Assert.Equal(
             Enumerable.Range(0, Rows).Select(i => $"{FirstKey + i} a\\b {i} {i}"),
             exported.Select(row => $"{row["id"]} {row["text"]} {row["vector"]![0]}").Order(StringComparer.Ordinal));
 
-        await AssertStopsAsync($"embed() {{ jq -c '.rows |= [.[0] | .vector = [1, 1, 1]]'; }}\n{_recipes[4]}", "] rows");
-        await _shell.RunAsync(_recipes[4]);
-        Assert.Equal(Original, await KeysAsync("library"));
-        var row = await PostAsync("entities/get", $$"""{"collectionName": "library", "id": [{{FirstKey}}]}""");
-        Assert.Equal("[5,1,0]", row[0]!["vector"]!.ToJsonString());
-
-        await _shell.RunAsync(_recipes[5..]);
+        await _shell.RunAsync(_recipes[2..]);
         Assert.Equal(Original, await KeysAsync("library"));
         var index = (await PostAsync("indexes/describe", """{"collectionName": "library", "indexName": "vector"}"""))[0]!;
         Assert.Equal($"HNSW {Rows}", $"{index["indexType"]} {index["indexedRows"]}");
