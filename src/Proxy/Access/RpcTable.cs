@@ -50,7 +50,7 @@ internal static class RpcTable
         (RpcNeed.Collection, "Upsert", "Upsert"),
         (RpcNeed.Collection, "Delete", "Delete"),
         (RpcNeed.Collection, "Search", "Search HybridSearch"),
-        (RpcNeed.Collection, "Query", "Query Subscribe AcknowledgeSubscription ListSubscriptions DropSubscription"),
+        (RpcNeed.Collection, "Query", "Query Subscribe Export AcknowledgeSubscription ListSubscriptions DropSubscription"),
         (RpcNeed.Collection, "AddCollectionField", "AddCollectionField AlterCollectionSchema"),
         (RpcNeed.Collection, "Flush", "Flush"),
         (RpcNeed.Collection, "GetFlushState", "GetFlushState"),

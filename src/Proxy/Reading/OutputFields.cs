@@ -36,6 +36,8 @@ internal sealed class OutputFields
 
     public ImmutableArray<CoreField> Fields => _fields;
 
+    private bool KeepsShadowedKeys { get; init; }
+
     /// <param name="withKey">Whether the primary key comes along unasked (in a query it does, in a search not).</param>
     public static OutputFields Of(RepeatedField<string> requested, CoreSchema schema, bool withKey)
     {
@@ -92,6 +94,9 @@ internal sealed class OutputFields
         return new OutputFields([.. fields], [.. names.Distinct()], wholeDynamic ? [] : keys.ToImmutable());
     }
 
+    /// <summary>For a reader that keeps dynamic keys apart from fields, and must not lose a key that has the name of one.</summary>
+    public OutputFields WithShadowedKeys() => new(_fields, Names, _dynamicKeys) { KeepsShadowedKeys = true };
+
     /// <param name="columns">One column for each of <see cref="Ids"/>, in any order.</param>
     public void AddTo(RepeatedField<FieldData> to, ImmutableArray<Column> columns)
     {
@@ -133,7 +138,8 @@ internal sealed class OutputFields
     /// </summary>
     private JsonColumn Filtered(JsonColumn column)
     {
-        var shadowed = _fields.Where(f => f.IsNullable).Select(f => f.Struct?.Name ?? f.Name).ToHashSet(StringComparer.Ordinal);
+        var shadowed = _fields.Where(f => f.IsNullable && !KeepsShadowedKeys).Select(f => f.Struct?.Name ?? f.Name)
+            .ToHashSet(StringComparer.Ordinal);
         return _dynamicKeys.Count > 0 ? DynamicKeys.Only(column, _dynamicKeys.Except(shadowed))
             : shadowed.Count > 0 ? DynamicKeys.Without(column, shadowed)
             : column;

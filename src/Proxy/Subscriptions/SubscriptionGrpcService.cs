@@ -47,6 +47,17 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
         SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context) =>
         SubscribeAsync(request, responseStream.WriteAsync, change => change.CalculateSize(), context);
 
+    public override Task Export(ExportRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
+    {
+        var snapshot = new SubscribeRequest { DbName = request.DbName, CollectionName = request.CollectionName, Snapshot = true };
+        if (request.Token.Length > 0)
+        {
+            snapshot.Token = request.Token;
+        }
+
+        return SubscribeAsync(snapshot, responseStream.WriteAsync, change => change.CalculateSize(), context, request);
+    }
+
     public override Task<WireStatus> AcknowledgeSubscription(AcknowledgeSubscriptionRequest request, ServerCallContext context) =>
         _guard.RunAsync(nameof(AcknowledgeSubscription), context, async ct =>
         {
@@ -78,10 +89,10 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
     /// <param name="sizeOf">The bytes that <paramref name="write"/> sends for an event.</param>
     internal Task SubscribeAsync(
         SubscribeRequest request, Func<SubscribeResponse, CancellationToken, Task> write, Func<Event, int> sizeOf,
-        ServerCallContext context) =>
+        ServerCallContext context, ExportRequest? export = null) =>
         StreamAsync(
-            nameof(Subscribe), request, context, write,
-            (caller, ct) => _handler.SubscribeAsync(RpcGuard.Database(context, request.DbName), request, caller, write, sizeOf, ct),
+            export is null ? nameof(Subscribe) : nameof(Export), request, context, write,
+            (caller, ct) => _handler.SubscribeAsync(RpcGuard.Database(context, request.DbName), request, export, caller, write, sizeOf, ct),
             (status, isTooOld) => new SubscribeResponse { Status = status, TooOld = isTooOld });
 
     internal Task DumpAsync(DumpMessagesRequest request, IServerStreamWriter<DumpMessagesResponse> responses, ServerCallContext context) =>

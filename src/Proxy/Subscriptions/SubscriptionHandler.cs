@@ -30,9 +30,10 @@ internal sealed class SubscriptionHandler(
     SubscriberRegistry registry, Retriever retriever, DatabaseRestrictions restrictions, FormerOwners owners, ProxyOptions options,
     TimeProvider time)
 {
+    /// <param name="export">If set, the stream delivers only this part of its snapshot.</param>
     public async Task SubscribeAsync(
-        string database, SubscribeRequest request, Caller caller, Func<SubscribeResponse, CancellationToken, Task> write,
-        Func<Event, int> sizeOf, CancellationToken ct)
+        string database, SubscribeRequest request, ExportRequest? export, Caller caller,
+        Func<SubscribeResponse, CancellationToken, Task> write, Func<Event, int> sizeOf, CancellationToken ct)
     {
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         var changes = new CatalogChanges(catalog, collection, time);
@@ -48,6 +49,7 @@ internal sealed class SubscriptionHandler(
         await using var lease = tails.Open(ResumeToken.ChannelsOf(collection));
         var (start, isResumed, subscription) =
             await BoundedAsync(collection, token => StartAsync(request, requested, collection, caller, lease.Tails, token), ct);
+        var selection = export is null ? null : ExportSelection.Of(export, collection, start);
         await registry.StartAsync(subscriber, collection, start, ct);
         await using var merge = Merge(start.Tick, start.Positions);
         var output = new EventBatcher(isResumed, options.MessageBytesMax, sizeOf, async (response, last, token) =>
@@ -63,12 +65,12 @@ internal sealed class SubscriptionHandler(
         });
         try
         {
-            var (history, scanner) = (new LogHistory(Merge), new RowScanner(retriever, changes, sources.Room, options));
+            var (history, scanner) = (new LogHistory(Merge), new RowScanner(retriever, changes, sources.Room, selection, options));
             var deletes = new RacingDeletes(start.Tick, history, starts, changes, scanner)
             {
                 Window = options.ReadTimeout + options.AppendTimeout,
             };
-            await new ChangeStream(start, merge, changes, history, scanner, deletes, output)
+            await new ChangeStream(start, merge, changes, history, scanner, deletes, selection, output)
                 .RunAsync(startsNow: !isResumed && !request.HasTimestamp, ct);
         }
         catch (MiniMilvusException)

@@ -19,14 +19,14 @@ namespace MiniMilvus.Proxy.Subscriptions.Events;
 /// </summary>
 internal sealed class ChangeStream(
     ResumeToken start, LogMerge merge, CatalogChanges changes, LogHistory history, RowScanner scanner, RacingDeletes deletes,
-    EventBatcher output)
+    ExportSelection? export, EventBatcher output)
 {
-    private readonly RowEvents _rows = new();
+    private readonly RowEvents _rows = new(export);
     private ResumeToken _token = start;
 
     private CollectionRecord Collection => changes.Collection;
 
-    /// <summary>Returns when the collection has been dropped.</summary>
+    /// <summary>Returns when the collection has been dropped, or after the snapshot of an export.</summary>
     /// <param name="startsNow">Whether to announce the starting point with a watermark.</param>
     public async Task RunAsync(bool startsNow, CancellationToken ct)
     {
@@ -39,6 +39,11 @@ internal sealed class ChangeStream(
         {
             _token = _token with { IsInSnapshot = false, ScanPartition = default, ScanKey = null };
             await SendAsync(new Event { Op = Op.Watermark }, _token.Tick, ct);
+        }
+
+        if (export is not null)
+        {
+            return;
         }
 
         while (true)
@@ -75,7 +80,7 @@ internal sealed class ChangeStream(
         await changes.SettleAsync(ct);
         if (_token.FieldCount == 0)
         {
-            await SendSchemaAsync(Collection.NextSchema ?? Collection.Schema, at, ct);
+            await SendFirstSchemaAsync(at, ct);
         }
 
         foreach (var (id, name) in changes.PartitionsAt(at).FindAll(p => p.Id.Value >= _token.ScanPartition.Value))
@@ -210,6 +215,19 @@ internal sealed class ChangeStream(
         var (keys, spared) = await deletes.ResolveAsync(delete, at, _token.Marks, ct);
         await SendRowsAsync(header, new RowBatch(keys.Field, [keys]), _token.RowsDone, end => _token with { RowsDone = end }, at, ct);
         await SendHistoryAsync(spared, keys.Count, Source.Log, at, ct);
+    }
+
+    private ValueTask SendFirstSchemaAsync(Timestamp at, CancellationToken ct)
+    {
+        if (export is null)
+        {
+            return SendSchemaAsync(Collection.NextSchema ?? Collection.Schema, at, ct);
+        }
+
+        _token = _token with { FieldCount = export.Schema.Fields.Length };
+        var first = new Event { Op = Op.Schema, Schema = export.OutputSchema().ToWire(Collection.Name) };
+        first.Partitions.AddRange(changes.PartitionsAt(at).Select(partition => partition.Name));
+        return SendAsync(first, at, ct);
     }
 
     private ValueTask SendSchemaAsync(CollectionSchema schema, Timestamp at, CancellationToken ct)

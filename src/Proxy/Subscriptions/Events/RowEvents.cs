@@ -13,7 +13,8 @@ using MiniMilvus.Proxy.Values;
 namespace MiniMilvus.Proxy.Subscriptions.Events;
 
 /// <summary>Converts stored rows to events, with the values that a query returns.</summary>
-internal sealed class RowEvents
+/// <param name="export">Null unless the stream is an export.</param>
+internal sealed class RowEvents(ExportSelection? export)
 {
     private (CollectionRecord Collection, FieldId[] Columns, OutputFields Fields, TimestampOutput Timestamps)? _last;
 
@@ -24,6 +25,12 @@ internal sealed class RowEvents
         if (header.Op == Event.Types.Op.Delete)
         {
             rows.Keys = columns[0].ToIds();
+            return rows;
+        }
+
+        if (export is not null)
+        {
+            export.Fields.AddTo(rows.Fields, columns);
             return rows;
         }
 

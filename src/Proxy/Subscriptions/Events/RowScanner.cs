@@ -14,7 +14,9 @@ using MiniMilvus.Proxy.Reading;
 namespace MiniMilvus.Proxy.Subscriptions.Events;
 
 /// <summary>Reads from the query nodes what the log lacks. It returns exactly the rows at a timestamp, or fails.</summary>
-internal sealed class RowScanner(Retriever retriever, CatalogChanges changes, MessageRoom room, ProxyOptions options)
+/// <param name="export">Null unless the stream is an export.</param>
+internal sealed class RowScanner(
+    Retriever retriever, CatalogChanges changes, MessageRoom room, ExportSelection? export, ProxyOptions options)
 {
     private const int FirstPageKeys = 64;
 
@@ -35,11 +37,13 @@ internal sealed class RowScanner(Retriever retriever, CatalogChanges changes, Me
             new FieldOperand(key), CompareOperator.Greater,
             new ConstantOperand(last.Text is null ? FilterValue.Of(last.Number) : FilterValue.Of(last.Text)));
         var known = fields.Take(token.FieldCount > 0 ? token.FieldCount : fields.Length).Where(f => f.Function is null);
+        var output = export?.Fields.Ids ?? [.. known.Select(f => f.Id)];
+        var filter = Both(after, export?.Filter);
         while (true)
         {
             try
             {
-                var page = await ReadAsync(partitions, after, [.. known.Select(f => f.Id)], _pageKeys, token.Tick, ct);
+                var page = await ReadAsync(partitions, filter, output, _pageKeys, token.Tick, ct);
                 _pageKeys = Math.Clamp(2L * page.Count, FirstPageKeys, Math.Max(FirstPageKeys, options.ResultWindowMax));
                 return page.Count > 0 ? page : null;
             }
@@ -59,6 +63,15 @@ internal sealed class RowScanner(Retriever retriever, CatalogChanges changes, Me
         var filter = new InFilter(new FieldOperand(key), [.. Enumerable.Range(0, keys.Count).Select(keys.ValueAt)]);
         return (await ReadAsync([.. partitions.SelectMany(p => WithParts(p, at))], filter, [key.Id], 1, at, ct)).Count > 0;
     }
+
+    /// <summary>The conditions stay on one level, where the query node looks for the bounds of the key.</summary>
+    private static FilterExpression? Both(FilterExpression? after, FilterExpression? selected) => (after, selected) switch
+    {
+        (null, _) => selected,
+        (_, null) => after,
+        (_, AndFilter all) => new AndFilter([after, .. all.Parts]),
+        _ => new AndFilter([after, selected]),
+    };
 
     private async ValueTask<RowBatch> ReadAsync(
         ImmutableArray<PartitionId> partitions, FilterExpression? filter, ImmutableArray<FieldId> fields, long limit, Timestamp at,
