@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Proxy.Grpc;
@@ -98,9 +99,13 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
             || (AccessTarget.NameIn(request) is var name && permissions.Snapshot.FindCollection(database, name)?.Name != name
                 && permissions.PermitsAnyOwner(need, new(database, name))));
 
-    /// <summary>An upsert with a replace filter is also a delete.</summary>
-    private static RpcNeed[] NeedsOf(RpcNeed need, IMessage? request) =>
-        request is UpsertRequest { HasReplaceFilter: true } ? [need, RpcTable.Needs["Delete"]] : [need];
+    /// <summary>An upsert with a replace filter is also a delete, and an insert in place of generated keys is also an upsert.</summary>
+    private static RpcNeed[] NeedsOf(RpcNeed need, IMessage? request) => request switch
+    {
+        UpsertRequest { HasReplaceFilter: true } => [need, RpcTable.Needs["Delete"]],
+        InsertRequest insert when SuppliedKeys.AreIn(insert) => [need, RpcTable.Needs["Upsert"]],
+        _ => [need],
+    };
 
     private static string UserOf(ServerCallContext context) => context.UserState.TryGetValue(UserKey, out var user)
         ? (string)user

@@ -45,7 +45,7 @@ internal sealed class InsertHandler(
         CollectionRecord collection, InsertRequest request, KeyedRequest? keyed, CancellationToken ct)
     {
         Emit(Station.InsertHandler, collection, request.NumRows);
-        var keyRule = AutoIdProperties.AllowsInsert(collection) ? KeyRule.Either : KeyRule.BySchema;
+        var keyRule = AutoIdProperties.AllowsInsert(collection) || SuppliedKeys.AreIn(request) ? KeyRule.Either : KeyRule.BySchema;
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         Emit(Station.RowValidator, collection, rows.Count);
         await generator.ReserveAsync(collection, rows.Keys, ct);
