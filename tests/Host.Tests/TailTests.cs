@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.IO.Pipelines;
 using System.Text.Json;
-using Grpc.Core;
 using Grpc.Core.Interceptors;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
@@ -98,24 +97,6 @@ public sealed class TailTests(RestServer server) : IClassFixture<RestServer>, ID
             {
                 return op == "insert" ? $"insert {line.GetProperty("rows")[0].GetProperty("id")}" : op;
             }
-        }
-    }
-
-    /// <summary>Cancels the open call. Disposing it would make a later read throw an error that no lost connection causes.</summary>
-    private sealed class BreakableStreams : Interceptor, IDisposable
-    {
-        private readonly CancellationTokenSource _broken = new();
-
-        public void Break() => _broken.Cancel();
-
-        public void Dispose() => _broken.Dispose();
-
-        public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-            TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
-            AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation)
-        {
-            var options = _broken.IsCancellationRequested ? context.Options : context.Options.WithCancellationToken(_broken.Token);
-            return continuation(request, new(context.Method, context.Host, options));
         }
     }
 }

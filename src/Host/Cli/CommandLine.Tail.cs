@@ -40,7 +40,7 @@ internal static partial class CommandLine
                 ? new Metadata.Entry("authorization", Convert.ToBase64String(Encoding.UTF8.GetBytes(token)))
                 : null;
             using var connections = new Connections(login, ClientCertificate.Load(parsed.GetValue(certificate), parsed.GetValue(key)));
-            await using var output = TailVerb.OpenStandardOutput();
+            await using var output = StandardOutput.Open();
             using var stop = new CancellationTokenSource();
             using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
             using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
