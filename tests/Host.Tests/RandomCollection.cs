@@ -21,6 +21,9 @@ internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> p
 
     public string Name { get; private set; } = $"c{seed}";
 
+    /// <summary>Whether a key can have several rows in a partition, as in the data of releases before 0.9.0.</summary>
+    public bool HasDuplicates { get; init; } = true;
+
     /// <summary>Vector fields without an index.</summary>
     public IReadOnlyList<string> Unindexed => _unindexed;
 
@@ -83,6 +86,7 @@ internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> p
 
     public Task StepAsync() => _random.Next(24) switch
     {
+        < 6 when !HasDuplicates && !_isAutoId => WriteAsync("upsert", [.. new[] { NewKey(), NewKey(), NewKey() }.Distinct()]),
         < 6 => WriteAsync("insert", _isAutoId ? [null, null, null] : [NewKey(), NewKey(), NewKey(), NewKey()]),
         < 8 => WriteAsync("upsert", [.. OldKeys()]),
         < 10 => PartialUpsertAsync(),

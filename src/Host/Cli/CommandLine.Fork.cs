@@ -1,6 +1,5 @@
 using System.CommandLine;
 using MiniMilvus.Engine.Configuration;
-using MiniMilvus.Host.Security;
 using MiniMilvus.Maintenance.Backups;
 
 namespace MiniMilvus.Host.Cli;
@@ -17,28 +16,18 @@ internal static partial class CommandLine
             Required = true,
         };
         var to = new Option<string>("--to") { Description = "Name of the new collection", Required = true };
-        var address = ServerAddress();
-        var database = Database("The database of both collections (default 'default')");
-        var (certificate, key) = ClientCertificateOptions();
         var fork = new Command("fork", "Create a collection with the rows that another one had at a given time, on a running server. "
             + "The two share their files. Exit codes: 0 success; 2 invalid arguments, no such collection, time not retained or name "
             + "already in use; 3 server unreachable")
         {
-            collection, at, to, address, database, certificate, key,
+            collection, at, to,
         };
-        fork.TreatUnmatchedTokensAsErrors = false;
-        fork.SetAction((parsed, ct) => GuardAsync(async () =>
+        return AsClient(fork, load, async (parsed, server, address, database, ct) =>
         {
-            var options = load(parsed).Options;
-            var server = parsed.GetValue(address) ?? AddressOf(options);
             var (source, time, name) = (parsed.GetRequiredValue(collection), parsed.GetRequiredValue(at), parsed.GetRequiredValue(to));
-            using var connections = BackupVerb.Connect(ClientCertificate.Load(parsed.GetValue(certificate), parsed.GetValue(key)));
-            var target = new RestoreTarget(
-                connections.Connect(server), server, parsed.GetValue(database) ?? "default", TimeProvider.System);
-            await target.ForkAsync(source, time, name, ct);
+            await new RestoreTarget(server, address, database, TimeProvider.System).ForkAsync(source, time, name, ct);
             await Console.Out.WriteLineAsync($"forked collection '{source}' at {time} as '{name}'; load it before searching");
             return 0;
-        }, Unreachable));
-        return fork;
+        });
     }
 }

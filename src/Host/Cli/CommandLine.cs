@@ -8,8 +8,8 @@ using MiniMilvus.Engine.Configuration;
 namespace MiniMilvus.Host.Cli;
 
 /// <summary>
-/// The verbs of <c>minimilvus</c>: run (the default), config, tail, inspect, verify, doctor, repair, backup, restore, fork,
-/// move and remove-log-store.
+/// The verbs of <c>minimilvus</c>: run (the default), config, collections, export, import, tail, inspect, verify, doctor, repair,
+/// backup, restore, fork, move and remove-log-store.
 /// </summary>
 internal static partial class CommandLine
 {
@@ -45,7 +45,8 @@ internal static partial class CommandLine
             {
                 EnableDefaultExceptionHandler = true,
                 // A server hears signals by itself, and what only looks ends at once.
-                ProcessTerminationTimeout = parsed.CommandResult.Command.Name is "backup" or "restore" ? s_cleaningTimeMax : null,
+                ProcessTerminationTimeout =
+                    parsed.CommandResult.Command.Name is "backup" or "restore" or "export" or "import" ? s_cleaningTimeMax : null,
             }, ct);
     }
 
@@ -179,6 +180,9 @@ internal static partial class CommandLine
         config.SetAction((parsed, _) => GuardAsync(() => Task.FromResult(ConfigVerb.Print(Load(parsed)))));
         root.Add(run);
         root.Add(config);
+        root.Add(Collections(Load));
+        root.Add(Export(Load));
+        root.Add(Import(Load));
         root.Add(Tail(Load));
         root.Add(Inspect(Load));
         root.Add(Verify(Load));

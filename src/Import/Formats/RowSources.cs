@@ -20,6 +20,8 @@ internal static partial class RowSources
         .GroupBy(p => ExtensionOf(p) == Numpy ? p[..(p.LastIndexOf('/') + 1)] : p, StringComparer.Ordinal)
         .Select(g => g.ToImmutableArray());
 
+    public static bool IsKnown(string path) => ExtensionOf(path) == Numpy || s_rowFiles.Contains(ExtensionOf(path));
+
     /// <summary>Throws Invalid for files that cannot be read, or not together.</summary>
     public static void Check(ImmutableArray<string> paths)
     {
@@ -30,7 +32,7 @@ internal static partial class RowSources
 
         foreach (var path in paths)
         {
-            if (ExtensionOf(path) != Numpy && !s_rowFiles.Contains(ExtensionOf(path)))
+            if (!IsKnown(path))
             {
                 throw MiniMilvusException.Invalid($"file '{path}': expected one of {string.Join(", ", s_rowFiles)} or {Numpy}");
             }

@@ -73,14 +73,25 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
             p => p.State == DdlState.Created && !p.Id.IsPart && p.Name != CollectionRecord.DefaultPartition);
         foreach (var partition in partitions)
         {
-            var request = new CreatePartitionRequest { DbName = database, CollectionName = name, PartitionName = partition.Name };
-            await CallAsync(o => _service.CreatePartitionAsync(request, o), s => s, ct);
+            await CreatePartitionAsync(name, partition.Name, ct);
         }
 
         foreach (var index in collection.Indexes)
         {
             await CreateIndexAsync(name, collection.Schema, index, ct);
         }
+    }
+
+    internal async Task<IReadOnlyList<string>> PartitionsAsync(string name, CancellationToken ct)
+    {
+        var show = new ShowPartitionsRequest { DbName = database, CollectionName = name };
+        return (await CallAsync(o => _service.ShowPartitionsAsync(show, o), r => r.Status, ct)).PartitionNames;
+    }
+
+    internal Task CreatePartitionAsync(string name, string partition, CancellationToken ct)
+    {
+        var request = new CreatePartitionRequest { DbName = database, CollectionName = name, PartitionName = partition };
+        return CallAsync(o => _service.CreatePartitionAsync(request, o), s => s, ct);
     }
 
     internal Task CreateIndexAsync(string name, Core.Schema.CollectionSchema schema, IndexRecord index, CancellationToken ct)
@@ -110,6 +121,11 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
             }
         }
 
+        await InsertAsync(request, ct);
+    }
+
+    internal async Task InsertAsync(InsertRequest request, CancellationToken ct)
+    {
         var began = time.GetTimestamp();
         for (var backoff = new Backoff(time, TimeSpan.FromMilliseconds(50), PauseMax); ;)
         {
@@ -117,9 +133,10 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
             if (!answer.Status.Retriable || time.GetElapsedTime(began) > StallMax)
             {
                 Require(answer.Status);
-                if (answer.InsertCnt != rows.Count)
+                if (answer.InsertCnt != request.NumRows)
                 {
-                    throw MiniMilvusException.Internal($"server {address}: expected {rows.Count} rows inserted, found {answer.InsertCnt}");
+                    throw MiniMilvusException.Internal(
+                        $"server {address}: expected {request.NumRows} rows inserted, found {answer.InsertCnt}");
                 }
 
                 return;

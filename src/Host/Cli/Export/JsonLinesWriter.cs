@@ -1,0 +1,215 @@
+using System.Buffers;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using Apache.Arrow;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Import.Literals;
+using MiniMilvus.Import.Values;
+using NodaTime;
+
+namespace MiniMilvus.Host.Cli.Export;
+
+/// <summary>Writes one JSON object per row and line, with the dynamic keys among the fields.</summary>
+internal sealed class JsonLinesWriter : IRowWriter
+{
+    private readonly Stream _output;
+    private readonly HashSet<string> _reservedKeys;
+    private readonly ArrayBufferWriter<byte> _lines = new();
+    private readonly Utf8JsonWriter _json;
+
+    public JsonLinesWriter(Stream output, Schema schema)
+    {
+        _output = output;
+        _reservedKeys = [.. schema.FieldsList.Select(field => field.Name), ArrowSchema.Partition];
+        _json = new Utf8JsonWriter(_lines, JsonText.WriterOptions);
+    }
+
+    public void Write(RecordBatch rows)
+    {
+        var fields = rows.Schema.FieldsList;
+        var isJson = fields.Select(ArrowSchema.IsJson).ToArray();
+        for (var row = 0; row < rows.Length; row++)
+        {
+            _json.WriteStartObject();
+            for (var i = 0; i < fields.Count; i++)
+            {
+                WriteMember(fields[i].Name, isJson[i], rows.Column(i), row);
+            }
+
+            _json.WriteEndObject();
+            _json.Flush();
+            _json.Reset();
+            _lines.Write("\n"u8);
+        }
+
+        _output.Write(_lines.WrittenSpan);
+        _lines.ResetWrittenCount();
+    }
+
+    public void Complete() => _output.Flush();
+
+    public void Dispose() => _json.Dispose();
+
+    private void WriteMember(string name, bool isJson, IArrowArray column, int row)
+    {
+        if (name == ArrowSchema.Dynamic)
+        {
+            WriteDynamicKeys(OnOneLine(column, row));
+            return;
+        }
+
+        _json.WritePropertyName(name);
+        if (column.IsNull(row))
+        {
+            _json.WriteNullValue();
+        }
+        else if (isJson)
+        {
+            WriteDocument(OnOneLine(column, row));
+        }
+        else
+        {
+            WriteValue(column, row);
+        }
+    }
+
+    /// <summary>A stored document keeps its white space, and only there can it have a line break.</summary>
+    private static byte[] OnOneLine(IArrowArray documents, int row)
+    {
+        var document = ((StringArray)documents).GetBytes(row).Trim(" \t\r\n"u8).ToArray();
+        document.AsSpan().Replace((byte)'\n', (byte)' ');
+        document.AsSpan().Replace((byte)'\r', (byte)' ');
+        return document;
+    }
+
+    /// <summary>A key with the name of a column would overwrite it, so that row keeps its keys apart, in the member <c>$meta</c>.</summary>
+    private void WriteDynamicKeys(byte[] document)
+    {
+        using var parsed = JsonDocument.Parse(document, new JsonDocumentOptions { MaxDepth = JsonColumn.DepthMax });
+        var keys = parsed.RootElement.EnumerateObject();
+        if (keys.Any(key => TextOf(() => key.Name) is not { } name || _reservedKeys.Contains(name)))
+        {
+            _json.WritePropertyName(ArrowSchema.Dynamic);
+            _json.WriteRawValue(document, skipInputValidation: true);
+            return;
+        }
+
+        foreach (var key in keys)
+        {
+            _json.WritePropertyName(key.Name);
+            _json.WriteRawValue(JsonMarshal.GetRawUtf8Value(key.Value), skipInputValidation: true);
+        }
+    }
+
+    /// <summary>
+    /// An import reads null as a missing document, and a string that contains JSON as that JSON. Such a document is written as a string.
+    /// </summary>
+    private void WriteDocument(byte[] document)
+    {
+        var isAmbiguous = document[0] == 'n'
+            || (document[0] == '"' && TextOf(() => JsonText.TextOf(document)) is { } text && JsonValues.TryParse(text) is not null);
+        if (isAmbiguous)
+        {
+            _json.WriteStringValue(Encoding.UTF8.GetString(document));
+        }
+        else
+        {
+            _json.WriteRawValue(document, skipInputValidation: true);
+        }
+    }
+
+    /// <summary>Null for a JSON string with an unpaired surrogate, which can be copied but not decoded.</summary>
+    private static string? TextOf(Func<string> decode)
+    {
+        try
+        {
+            return decode();
+        }
+        catch (InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    private void WriteValue(IArrowArray values, int at)
+    {
+        switch (values)
+        {
+            case FloatArray floats:
+                _json.WriteNumberValue(floats.Values[at]);
+                break;
+            case DoubleArray doubles:
+                _json.WriteNumberValue(doubles.Values[at]);
+                break;
+            case BooleanArray flags:
+                _json.WriteBooleanValue(flags.GetValue(at) == true);
+                break;
+            case StringArray strings:
+                _json.WriteStringValue(strings.GetBytes(at));
+                break;
+            case TimestampArray timestamps:
+                _json.WriteStringValue(TimestampText.Format(timestamps.Values[at], DateTimeZone.Utc));
+                break;
+            case MapArray maps:
+                WriteSparseVector(maps, at);
+                break;
+            case ListArray lists:
+                WriteList(lists, at);
+                break;
+            case StructArray structs:
+                WriteStruct(structs, at);
+                break;
+            default:
+                _json.WriteNumberValue(IntegerAt(values, at));
+                break;
+        }
+    }
+
+    private static long IntegerAt(IArrowArray values, int at) => values switch
+    {
+        UInt8Array bytes => bytes.Values[at],
+        Int8Array integers => integers.Values[at],
+        Int16Array integers => integers.Values[at],
+        Int32Array integers => integers.Values[at],
+        _ => ((Int64Array)values).Values[at],
+    };
+
+    private void WriteList(ListArray lists, int at)
+    {
+        var end = lists.ValueOffsets[at + 1];
+        _json.WriteStartArray();
+        for (var i = lists.ValueOffsets[at]; i < end; i++)
+        {
+            WriteValue(lists.Values, i);
+        }
+
+        _json.WriteEndArray();
+    }
+
+    private void WriteStruct(StructArray structs, int at)
+    {
+        _json.WriteStartObject();
+        foreach (var (field, part) in ((Apache.Arrow.Types.StructType)structs.Data.DataType).Fields.Zip(structs.Fields))
+        {
+            _json.WritePropertyName(field.Name);
+            WriteValue(part, at);
+        }
+
+        _json.WriteEndObject();
+    }
+
+    private void WriteSparseVector(MapArray maps, int at)
+    {
+        var indices = ((UInt32Array)maps.Keys).Values;
+        var values = ((FloatArray)maps.Values).Values;
+        _json.WriteStartObject();
+        for (var i = maps.ValueOffsets[at]; i < maps.ValueOffsets[at + 1]; i++)
+        {
+            _json.WriteNumber(indices[i].ToString(CultureInfo.InvariantCulture), values[i]);
+        }
+
+        _json.WriteEndObject();
+    }
+}

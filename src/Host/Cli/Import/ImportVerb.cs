@@ -1,0 +1,182 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Host.Cli.Export;
+using MiniMilvus.Import.Formats;
+using MiniMilvus.Maintenance.Backups;
+
+namespace MiniMilvus.Host.Cli.Import;
+
+/// <summary>
+/// <c>minimilvus import</c>: reads local files twice. The first pass checks every row, so that a bad file writes nothing. The second inserts
+/// them. Each row has a key and replaces itself (S17), so an interrupted import can be repeated.
+/// </summary>
+/// <param name="groups">The files, in the groups that are read together.</param>
+internal sealed class ImportVerb(
+    RestoreTarget server, ImportTarget target, IReadOnlyList<ImmutableArray<string>> groups, ImportOptions options, IComputePool pool,
+    ProgressLine progress, TextWriter output, TextWriter errors)
+{
+    private readonly FileKeys[] _keys = [.. groups.Select(paths => new FileKeys(paths, target.Key))];
+    private readonly SortedSet<string> _partitions = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _skipped = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _unfilled = new(StringComparer.Ordinal);
+    private long _checked;
+    private long _written;
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        var outcome = "nothing was written";
+        try
+        {
+            await CheckAsync(ct);
+            await CreatePartitionsAsync(ct);
+            outcome = "repeat the command to finish it";
+            await InsertAsync(ct);
+        }
+        catch
+        {
+            progress.Erase();
+            var done = _written > 0 ? FormattableString.Invariant($" after {_written} of {_checked} rows") : "";
+            await errors.WriteLineAsync($"minimilvus: the import stopped{done}; {outcome}");
+            throw;
+        }
+
+        progress.Erase();
+        await output.WriteLineAsync(FormattableString.Invariant($"imported {_written} rows into collection '{target.Name}'"));
+        await ListAsync("skipped columns", _skipped);
+        await ListAsync("fields that a file did not fill", _unfilled.Except([ArrowSchema.Partition, target.Key.Name]));
+    }
+
+    private async Task CheckAsync(CancellationToken ct)
+    {
+        using var keys = new RepeatedKeys();
+        for (var group = 0; group < groups.Count; group++)
+        {
+            await NamingFileAsync(group, async () =>
+            {
+                await foreach (var (chunk, firstRow) in ReadAsync(group, ct))
+                {
+                    Check(chunk, new RowPlace(group, firstRow), keys, ct);
+                    progress.Show($"checked {_checked:N0} rows, file {group + 1} of {groups.Count}");
+                }
+            });
+        }
+
+        if (keys.Find(ct) is var (key, first, second))
+        {
+            throw MiniMilvusException.Invalid($"expected each primary key ('{target.Key.Name}') once, found {key} in {Describe(first)} "
+                + $"and in {Describe(second)}; to let one file update the rows of another, import them with separate commands");
+        }
+    }
+
+    /// <param name="before">The row that precedes the chunk.</param>
+    private void Check(RowChunk chunk, RowPlace before, RepeatedKeys keys, CancellationToken ct)
+    {
+        Column column;
+        try
+        {
+            column = target.Check(chunk, ct).Keys!;
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
+        {
+            throw RowSources.InFile(e, before.Row);
+        }
+
+        var partitions = ImportTarget.PartitionsOf(chunk);
+        for (var row = 0; row < chunk.Rows; row++)
+        {
+            var partition = partitions[row] == CollectionRecord.DefaultPartition ? "" : partitions[row];
+            keys.Add(partition, RowBatch.KeyOf(column, row), before with { Row = before.Row + row + 1 });
+        }
+
+        _partitions.UnionWith(partitions.Distinct());
+        _skipped.UnionWith(chunk.Skipped);
+        _checked += chunk.Rows;
+    }
+
+    private async Task CreatePartitionsAsync(CancellationToken ct)
+    {
+        _partitions.ExceptWith(["", CollectionRecord.DefaultPartition]);
+        if (_partitions.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var partition in _partitions.Except(await server.PartitionsAsync(target.Name, ct)))
+        {
+            await server.CreatePartitionAsync(target.Name, partition, ct);
+        }
+    }
+
+    /// <summary>The next chunk is read while one is being written.</summary>
+    private async Task InsertAsync(CancellationToken ct)
+    {
+        for (var group = 0; group < groups.Count; group++)
+        {
+            await NamingFileAsync(group, async () =>
+            {
+                var writing = Task.CompletedTask;
+                await foreach (var (chunk, _) in ReadAsync(group, ct))
+                {
+                    await writing;
+                    writing = InsertAsync(chunk, ct);
+                }
+
+                await writing;
+            });
+        }
+
+        if (_written != _checked)
+        {
+            throw MiniMilvusException.Invalid($"the files changed during the import: expected {_checked} rows, found {_written}");
+        }
+    }
+
+    private async Task InsertAsync(RowChunk chunk, CancellationToken ct)
+    {
+        foreach (var request in target.Split(chunk, ct))
+        {
+            await server.InsertAsync(request, ct);
+            _written += request.NumRows;
+            progress.Show($"imported {_written:N0} of {_checked:N0} rows");
+        }
+    }
+
+    private async IAsyncEnumerable<(RowChunk Chunk, long FirstRow)> ReadAsync(int group, [EnumeratorCancellation] CancellationToken ct)
+    {
+        var paths = groups[group];
+        var files = paths.Select(LocalFiles.Open).ToList();
+        await using var source = await RowSources.OpenAsync(paths, files, target.FileSchema, options, pool, ct);
+        var rows = 0L;
+        while (await RowSources.ReadAsync(source, rows, ct) is { } chunk)
+        {
+            yield return (await _keys[group].CompleteAsync(chunk, rows, ct), rows);
+            rows += chunk.Rows;
+        }
+    }
+
+    private async Task NamingFileAsync(int group, Func<Task> work)
+    {
+        try
+        {
+            await work();
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
+        {
+            throw new MiniMilvusException(e.Kind, e.Reason, $"{LocalFiles.NameOf(groups[group])}: {e.Message}", e);
+        }
+    }
+
+    private async Task ListAsync(string title, IEnumerable<string> names)
+    {
+        if (names.Any())
+        {
+            await output.WriteLineAsync($"{title}: {string.Join(", ", names)}");
+        }
+    }
+
+    private string Describe(RowPlace place) => FormattableString.Invariant($"{LocalFiles.NameOf(groups[place.Group])}, row {place.Row}");
+}

@@ -1,0 +1,178 @@
+using System.Text.Json;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using MiniMilvus.Contracts;
+using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Host.Tests.Subscriptions;
+using MiniMilvus.Import.Formats;
+
+namespace MiniMilvus.Host.Tests.Transfers;
+
+public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestServer>, IDisposable
+{
+    private const int TwoChunks = IRowSource.ChunkRows + 10;
+
+    private readonly RowCommands _commands = new(server);
+
+    public void Dispose() => _commands.Dispose();
+
+    [Fact]
+    public async Task Folder_is_read_with_the_values_in_its_names_and_without_its_markers()
+    {
+        await _commands.PostAsync("collections/create", "folders", """ "dimension": 2 """);
+        _commands.Save("out/tenant=acme/part-0.jsonl", Row(1));
+        _commands.Save("out/tenant=zen/part-0.csv", "id,vector", "2,\"[2, 1]\"");
+        _commands.Save("out/tenant=zen/.part-0.csv.crc", "checksum");
+        _commands.Save("out/_temporary/part-1.jsonl", Row(3));
+        _commands.Save("out/_SUCCESS");
+
+        await _commands.ImportAsync("folders", _commands.PathOf("out"), _commands.PathOf("out/tenant=acme/part-0.jsonl"));
+
+        Assert.Equal(
+            ["""{"id":1,"vector":[1,1],"tenant":"acme"}""", """{"id":2,"vector":[2,1],"tenant":"zen"}"""],
+            await _commands.ExportAsync("folders"));
+        Assert.Matches("^minimilvus: skipped '.*_temporary'.*\nimported 2 rows into collection 'folders'\n$", $"{_commands.Messages}");
+    }
+
+    [Theory]
+    [InlineData("shape", """{"id": -1, "vector": [1]}""", "b.jsonl': row 16395")]
+    [InlineData("length", """{"id": -1, "vector": [1, 1], "code": "too long"}""", "row 16395")]
+    [InlineData("twice", """{"id": 0, "vector": [1, 1]}""", "a.jsonl', row 1 and in file")]
+    [InlineData("named", """{"id": 7, "vector": [1, 1], "$partition": "_default"}""", "found 7 in")]
+    [InlineData("partition", """{"id": -1, "vector": [1, 1], "$partition": "no name"}""", "no name")]
+    public async Task Bad_row_at_the_end_of_the_last_file_writes_nothing(string name, string lastRow, string message)
+    {
+        await _commands.PostAsync("collections/create", name, """ "dimension": 2 """);
+        await _commands.PostAsync("collections/fields/add", name,
+            """ "schema": {"fieldName": "code", "dataType": "VarChar", "nullable": true, "elementTypeParams": {"max_length": 2}} """);
+        var first = _commands.Save("a.jsonl", Row(0));
+        var second = _commands.Save("b.jsonl", Enumerable.Range(1, TwoChunks).Select(Row).Append(lastRow));
+
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync(name, first, second));
+
+        Assert.Contains(message, error.Message, StringComparison.Ordinal);
+        Assert.Contains("nothing was written", $"{_commands.Messages}", StringComparison.Ordinal);
+        Assert.Empty(await _commands.ExportAsync(name));
+    }
+
+    [Fact]
+    public async Task Missing_unknown_and_empty_inputs_exit_with_2()
+    {
+        await _commands.PostAsync("collections/create", "inputs", """ "dimension": 2 """);
+        var good = _commands.Save("mixed/good.jsonl", Row(1));
+        _commands.Save("mixed/more.jsonl.gz", "compressed");
+        _commands.Save("empty/_SUCCESS");
+        string[][] mistakes =
+        [
+            ["missing", good], ["inputs"], ["inputs", good, "absent.jsonl"], ["inputs", _commands.PathOf("mixed")],
+            ["inputs", good, _commands.PathOf("empty")], ["inputs", good, "--option", "sep"], ["inputs", good, "--option", "timeout=1s"],
+            ["inputs", good, "--sep", ";"],
+        ];
+        foreach (var mistake in mistakes)
+        {
+            Assert.Equal((mistake, 2), (mistake, await _commands.RunAsync(["import", .. mistake])));
+        }
+
+        Assert.Empty(await _commands.ExportAsync("inputs"));
+    }
+
+    [Theory]
+    [InlineData("Int64")]
+    [InlineData("VarChar")]
+    public async Task Repeat_after_an_interruption_stores_rows_with_generated_keys_once(string idType)
+    {
+        await _commands.PostAsync("collections/create", idType, $$"""
+            "dimension": 2, "autoId": true, "idType": "{{idType}}", "params": {"max_length": 16}
+            """);
+        var rows = Enumerable.Range(0, TwoChunks).Select(n => $$"""{"vector": [1, 1], "n": {{n}}}""").ToList();
+        var path = _commands.Save("rows.jsonl", rows);
+        _commands.Invoker = server.Invoker.Intercept(new BeforeSecondInsert(() => throw new RpcException(Status.DefaultCancelled)));
+        await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync(idType, path));
+        Assert.Contains($"after {IRowSource.ChunkRows} of {TwoChunks} rows; repeat", $"{_commands.Messages}", StringComparison.Ordinal);
+
+        _commands.Invoker = server.Invoker;
+        await _commands.ImportAsync(idType, _commands.Save("moved/rows.jsonl", rows));
+        await _commands.ImportAsync(idType, _commands.Save("rows.jsonl", """{"vector": [1, 1], "n": -1}""", """{"id": "5", "vector": [1, 1], "n": -2}"""));
+
+        var stored = (await _commands.ExportAsync(idType)).Select(line => JsonElement.Parse(line)).ToList();
+        Assert.Equal(Enumerable.Range(-2, TwoChunks + 2), stored.Select(row => row.GetProperty("n").GetInt32()).Order());
+        Assert.Equal("5", stored.Single(row => row.GetProperty("n").GetInt32() == -2).GetProperty("id").ToString());
+    }
+
+    [Fact]
+    public async Task Import_stops_when_its_alias_moves_to_another_collection()
+    {
+        await _commands.PostAsync("collections/create", "blue", """ "dimension": 2 """);
+        await _commands.PostAsync("collections/create", "green", """ "dimension": 2 """);
+        await _commands.PostAsync("aliases/create", "blue", """ "aliasName": "live" """);
+        _commands.Invoker = server.Invoker.Intercept(
+            new BeforeSecondInsert(() => _commands.PostAsync("aliases/alter", "green", """ "aliasName": "live" """)));
+        var path = _commands.Save("rows.jsonl", Enumerable.Range(0, TwoChunks).Select(Row));
+
+        await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync("live", path));
+
+        Assert.Empty(await _commands.ExportAsync("green"));
+    }
+
+    [Fact]
+    public async Task Supplying_generated_keys_needs_the_privilege_of_an_upsert_and_an_export_that_of_a_query()
+    {
+        var secured = new SubscriptionServer { Configure = options => options with { Security = new() { AuthorizationEnabled = true } } };
+        await secured.InitializeAsync();
+        try
+        {
+            await secured.CreateAsync("secured");
+            await secured.PostAsync("users/create", new { userName = "loader", password = "secret-1" });
+            await secured.PostAsync("roles/create", new { roleName = "loaders" });
+            await secured.PostAsync("users/grant_role", new { userName = "loader", roleName = "loaders" });
+            await GrantAsync("Insert");
+            var login = SubscriptionServer.Login("loader:secret-1");
+            var insert = new InsertRequest { CollectionName = "secured", Base = SuppliedKeys.Mark() };
+            var denial = await Assert.ThrowsAsync<RpcException>(async () => await secured.Milvus.InsertAsync(insert, login));
+            Assert.Contains("expected the privilege Upsert", denial.Message, StringComparison.Ordinal);
+
+            denial = await Assert.ThrowsAsync<RpcException>(CountEventsAsync);
+            Assert.Contains("expected the privilege Query", denial.Message, StringComparison.Ordinal);
+            await GrantAsync("Query");
+            Assert.Equal(2, await CountEventsAsync());
+
+            async Task<int> CountEventsAsync()
+            {
+                using var call = secured.Client.Export(new() { CollectionName = "secured" }, login);
+                return await call.ResponseStream.ReadAllAsync().SelectMany(response => response.Events).CountAsync();
+            }
+        }
+        finally
+        {
+            await secured.DisposeAsync();
+        }
+
+        Task GrantAsync(string privilege) =>
+            secured.PostAsync("roles/grant_privilege_v2", new { roleName = "loaders", privilege, collectionName = "secured" });
+    }
+
+    private static string Row(int id) => $$"""{"id": {{id}}, "vector": [{{id}}, 1]}""";
+
+    private sealed class BeforeSecondInsert(Func<Task> action) : Interceptor
+    {
+        private int _inserts;
+
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+            TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        {
+            return new(SendAsync(), Task.FromResult(new Metadata()), () => Status.DefaultSuccess, () => [], () => { });
+
+            async Task<TResponse> SendAsync()
+            {
+                if (request is InsertRequest && ++_inserts == 2)
+                {
+                    await action();
+                }
+
+                return await continuation(request, context);
+            }
+        }
+    }
+}

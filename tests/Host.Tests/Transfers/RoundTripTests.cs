@@ -1,0 +1,147 @@
+using Google.Protobuf;
+using MiniMilvus.Contracts.Wire.Common;
+using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Contracts.Wire.Schema;
+using Xunit.Abstractions;
+
+namespace MiniMilvus.Host.Tests.Transfers;
+
+/// <summary>An export, imported into a new collection, gives the rows of its source. Queries are the reference.</summary>
+public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) : IClassFixture<RestServer>, IDisposable
+{
+    private static readonly string[] s_formats = ["jsonl", "parquet"];
+
+    private readonly RowCommands _commands = new(server);
+
+    public static TheoryData<int> Seeds =>
+        [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 300 : 8)];
+
+    public void Dispose() => _commands.Dispose();
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    [Trait("Speed", "Slow")]
+    public async Task Collection_with_a_random_schema_and_history_survives_both_formats(int seed)
+    {
+        var source = new RandomCollection((route, body) => server.GetAsync(route, body), server.Grpc, seed) { HasDuplicates = false };
+        try
+        {
+            await source.CreateAsync();
+            for (var step = 0; step < 25; step++)
+            {
+                await source.StepAsync();
+            }
+
+            await source.LoadAsync("collections/load");
+            await AssertRoundTripsAsync(source.Name);
+        }
+        finally
+        {
+            source.History.ForEach(output.WriteLine);
+            await _commands.PostAsync("collections/drop", source.Name);
+        }
+    }
+
+    [Fact]
+    public async Task Every_field_type_survives_both_formats_with_its_nulls()
+    {
+        var random = new Random(1);
+        var fields = RandomField.Types.Select(type => new RandomField(random, type, type, isNullable: true)).ToList();
+        var key = new { fieldName = "id", dataType = "Int64", isPrimary = true };
+        var schema = new { fields = fields.Select(object (field) => field.Definition).Prepend(key) };
+        var indexParams = RandomField.VectorTypes.Select(fieldName => new { fieldName, indexType = "AUTOINDEX" });
+        var data = Enumerable.Range(0, 200).Select(
+            id => fields.Select(field => (field.Name, field.ValueOrNull())).Append(("id", long.MaxValue - id)).ToDictionary());
+        await PostAsync("collections/create", new { collectionName = "types", schema, indexParams });
+        await PostAsync("entities/insert", new { collectionName = "types", data });
+        await AssertRoundTripsAsync("types");
+    }
+
+    [Fact]
+    public async Task Documents_and_dynamic_keys_that_look_like_something_else_survive_both_formats()
+    {
+        await _commands.PostAsync("collections/create", "odd", """ "dimension": 2 """);
+        await _commands.PostAsync("entities/insert", "odd", """ "data": [{"id": 100, "vector": [-0.0, 1e-45], "doc": "older"}] """);
+        await _commands.PostAsync(
+            "collections/fields/add", "odd", """ "schema": {"fieldName": "doc", "dataType": "JSON", "nullable": true} """);
+        string[] documents = ["null", "\"null\"", "\"123\"", "\"[1]\"", "\"\\\"a\\\"\"", "\"text\"", "\"\"", "{\"a\":1e400}", "1.10"];
+        string[] keys = ["{}", """{"$partition":"p"}""", """{"ID":1}""", """{"a":null}""", """{"":"[1]"}""", """{"n":9007199254740993}"""];
+        foreach (var (id, document) in documents.Index())
+        {
+            var request = new InsertRequest { CollectionName = "odd", NumRows = 1 };
+            request.FieldsData.Add(
+            [
+                new FieldData { FieldName = "id", Type = DataType.Int64, Scalars = new() { LongData = new() { Data = { id } } } },
+                new FieldData
+                {
+                    FieldName = "vector", Type = DataType.FloatVector, Vectors = new() { Dim = 2, FloatVector = new() { Data = { 1, 2 } } },
+                },
+                Json("doc", document),
+                Json("$meta", keys[id % keys.Length]),
+            ]);
+            Assert.Equal("", (await server.Grpc.InsertAsync(request)).Status.Reason);
+        }
+
+        await AssertRoundTripsAsync("odd");
+
+        static FieldData Json(string name, string text) =>
+            new() { FieldName = name, Type = DataType.Json, Scalars = new() { JsonData = new() { Data = { ByteString.CopyFromUtf8(text) } } } };
+    }
+
+    private async Task AssertRoundTripsAsync(string source)
+    {
+        var expected = await RowsAsync(source);
+        foreach (var format in s_formats)
+        {
+            var file = _commands.PathOf($"rows.{format}");
+            await _commands.CreateLikeAsync(source, format);
+            try
+            {
+                Assert.Equal(0, await _commands.RunAsync("export", source, "--to", file));
+                await _commands.ImportAsync(format, file);
+                Assert.Equal(expected, await RowsAsync(format));
+                Assert.Equal(0, await _commands.RunAsync("import", format, file));
+                Assert.Equal(expected, await RowsAsync(format));
+            }
+            finally
+            {
+                await _commands.PostAsync("collections/drop", format);
+            }
+        }
+    }
+
+    /// <summary>The columns of each partition with rows. Only a query for <c>$meta</c> alone has the keys that a field hides.</summary>
+    private async Task<List<string>> RowsAsync(string name)
+    {
+        var isDynamic = (await server.Grpc.DescribeCollectionAsync(new() { CollectionName = name })).Schema.EnableDynamicField;
+        var partitions = (await server.Grpc.ShowPartitionsAsync(new() { CollectionName = name })).PartitionNames;
+        var columns = new List<string>();
+        foreach (var partition in partitions)
+        {
+            foreach (var fields in new[] { "*", "$meta" }.Take(isDynamic ? 2 : 1))
+            {
+                var query = new QueryRequest { CollectionName = name, OutputFields = { fields }, ConsistencyLevel = ConsistencyLevel.Strong };
+                query.PartitionNames.Add(partitions.Count > 1 ? partition : "");
+                query.QueryParams.Add(new Contracts.Wire.Common.KeyValuePair { Key = "limit", Value = "1000" });
+                var found = await server.Grpc.QueryAsync(query);
+                Assert.Equal("", found.Status.Reason);
+                if (found.FieldsData.Single(column => column.FieldName == "id").Scalars is not ({ LongData.Data: [] } or { StringData.Data: [] }))
+                {
+                    columns.AddRange(found.FieldsData.Select(column => $"{partition} {fields} {WithoutIds(column)}"));
+                }
+            }
+        }
+
+        return [.. columns.Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>An added field follows the dynamic field in its collection, and precedes it in a copy.</summary>
+    private static FieldData WithoutIds(FieldData column)
+    {
+        column.FieldId = 0;
+        column.StructArrays?.Fields.ToList().ForEach(part => part.FieldId = 0);
+        return column;
+    }
+
+    private async Task PostAsync(string route, object body) => await server.GetAsync(route, System.Text.Json.JsonSerializer.Serialize(body));
+}
