@@ -17,8 +17,8 @@ internal sealed class ManualShell : IAsyncDisposable
     /// <summary>Exported to every later block.</summary>
     public Dictionary<string, string> Variables { get; } = [];
 
-    /// <summary>The definitions of <c>post</c> and of the functions for whole collections.</summary>
-    public static string Functions => $"{Blocks("docs/rest.md")[0].Split('\n')[0]}\n{Blocks("docs/recipes.md")[0]}\n";
+    /// <summary>The definition of <c>post</c>.</summary>
+    public static string Functions => $"{Blocks("docs/rest.md")[0].Split('\n')[0]}\n";
 
     public static List<string> Blocks(string page)
     {

@@ -6,6 +6,7 @@ namespace MiniMilvus.EndToEnd;
 public sealed class RecipeTests : IAsyncLifetime
 {
     private const int Rows = 17_000;
+    private const string Export = "minimilvus export --address 127.0.0.1:19530";
 
     /// <summary>Above 2^53, where a tool that reads numbers as doubles merges neighboring keys.</summary>
     private const long FirstKey = 1L << 60;
@@ -23,7 +24,7 @@ public sealed class RecipeTests : IAsyncLifetime
         foreach (var (partition, remainder) in new[] { ("_default", 0), ("old", 1) })
         {
             var rows = Enumerable.Range(0, Rows).Where(i => i % 2 == remainder).Select(i =>
-                $$"""{"id": {{FirstKey + i}}, "vector": [{{i}}, 1], "text": "a\\b {{i}}", "author": "{{(i < 100 ? "Poe" : "Austen")}}"}""");
+                $$"""{"id": {{FirstKey + i}}, "vector": [{{i}}, 1], "text": "a\\b {{i}}", "author": "{{AuthorOf(i)}}", "year": {{i}}}""");
             await File.WriteAllTextAsync(Path.Combine(_shell.Folder, partition),
                 $$"""{"collectionName": "books", "partitionName": "{{partition}}", "data": [{{string.Join(',', rows)}}]}""");
         }
@@ -48,12 +49,12 @@ public sealed class RecipeTests : IAsyncLifetime
             await CreateBooksAsync();
             await PostAsync("roles/grant_privilege_v2",
                 """{"roleName": "reader", "privilege": "Query", "dbName": "default", "collectionName": "books"}""");
-            await _shell.RunAsync(_undo[^3]); // The subscriber that must restart.
+            await _shell.RunAsync(_undo[^4]); // The subscriber that must restart.
             await MakeMistakeAsync(route, members);
             await PostAsync("entities/insert", """{"collectionName": "books", "data": [{"id": 3, "vector": [3, 0]}]}""");
             await RunAsync("rm -rf backup; minimilvus backup books --at $BEFORE --to backup --data data");
 
-            await _shell.RunAsync(_undo[1..^1]);
+            await _shell.RunAsync(_undo[1..^2]);
 
             Assert.Equal(Original.Append("3 _default"), await KeysAsync("library"));
             var grant = Assert.Single((await PostAsync("roles/describe", """{"roleName": "reader"}""")).AsArray());
@@ -71,17 +72,25 @@ public sealed class RecipeTests : IAsyncLifetime
     }
 
     [ToolFact("sh", "curl", "jq")]
-    public async Task Undo_copies_all_lost_rows_back_and_keeps_the_fork_until_then()
+    public async Task Undo_copies_the_lost_rows_back_and_leaves_all_others_as_they_are()
     {
         await CreateBooksAsync();
-        await MakeMistakeAsync("entities/delete", """ "filter": "author == \"Austen\"" """);
-        await _shell.RunAsync(_undo[2]);
+        var expected = await ExportAsync("books");
+        await MakeMistakeAsync("entities/delete", """ "filter": "author == \"Austen\" and year > 1900" """);
 
-        await AssertStopsAsync(_undo[^1].Replace(".author == \"Austen\"", ".author == \"Poe\""), "[0,16900] rows");
-        await AssertStopsAsync(_undo[^1].Replace("upsert books", "upsert missing"), "missing");
+        // These writes follow the mistake and must stay. Each row fails one half of the filter; as strings, "200" exceeds "1900".
+        await PostAsync("entities/delete", """{"collectionName": "books", "filter": "year in [200, 5000]"}""");
+        await PostAsync("entities/upsert", $$"""{"collectionName": "books", "data": [{"id": {{FirstKey + 1900}}, "vector": [7, 7]}]}""");
+        expected.RemoveAt(IndexOf(200));
+        expected.RemoveAt(IndexOf(5000));
+        expected[IndexOf(1900)] = $$"""{"id":{{FirstKey + 1900}},"vector":[7,7],"$partition":"_default"}""";
+
+        await _shell.RunAsync(_undo[2], _undo[^2]);
+        await AssertStopsAsync(_undo[^1].Replace("import books", "import missing"), "missing");
         await _shell.RunAsync(_undo[^1]);
+        Assert.Equal(expected, await ExportAsync("books"));
 
-        Assert.Equal(Original, await KeysAsync("books"));
+        int IndexOf(int row) => expected.FindIndex(line => line.Contains($"{FirstKey + row}", StringComparison.Ordinal));
     }
 
     [ToolFact("sh", "curl", "jq")]
@@ -90,29 +99,31 @@ public sealed class RecipeTests : IAsyncLifetime
         await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[..3]);
 
         Assert.Empty((await PostAsync("roles/describe", """{"roleName": "public"}""")).AsArray());
-        await AssertStopsAsync("MILVUS_TOKEN='shop-app:a long password'; dump books none", "auth check");
-        await AssertStopsAsync("MILVUS_TOKEN='shop-app:another long password'; dump books none", "permission deny");
+        await AssertStopsAsync($"MILVUS_TOKEN='shop-app:a long password'; {Export} books", "auth check");
+        await AssertStopsAsync($"MILVUS_TOKEN='shop-app:another long password'; {Export} books", "permission deny");
     }
 
     [ToolFact("sh", "curl", "jq")]
-    public async Task Recipes_export_all_rows_and_change_the_index()
+    public async Task Recipes_copy_all_rows_and_change_the_index()
     {
         await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[0]);
         await CreateBooksAsync();
-        await AssertStopsAsync("dump missing none", "missing");
-        await AssertStopsAsync("MILVUS_TOKEN=; dump books none", "auth check");
-        await _shell.RunAsync(_recipes[1]);
-        var exported = (await File.ReadAllLinesAsync(Path.Combine(_shell.Folder, "books.jsonl"))).Select(line => JsonNode.Parse(line)!);
+        await AssertStopsAsync($"{Export} missing", "missing");
+        await AssertStopsAsync($"MILVUS_TOKEN=; {Export} books", "MILVUS_TOKEN");
+        await _shell.RunAsync(ManualShell.Blocks("docs/export.md"));
+        await PostAsync("collections/load", """{"collectionName": "copy"}""");
         Assert.Equal(
             Enumerable.Range(0, Rows).Select(i => $"{FirstKey + i} a\\b {i} {i}"),
-            exported.Select(row => $"{row["id"]} {row["text"]} {row["vector"]![0]}").Order(StringComparer.Ordinal));
+            (await ExportAsync("copy")).Select(line => JsonNode.Parse(line)!)
+                .Select(row => $"{row["id"]} {row["text"]} {row["vector"]![0]}").Order(StringComparer.Ordinal));
+        Assert.Equal(Original, await KeysAsync("copy"));
 
-        await _shell.RunAsync(_recipes[2..]);
+        await _shell.RunAsync(_recipes);
         Assert.Equal(Original, await KeysAsync("library"));
         var index = (await PostAsync("indexes/describe", """{"collectionName": "library", "indexName": "vector"}"""))[0]!;
         Assert.Equal($"HNSW {Rows}", $"{index["indexType"]} {index["indexedRows"]}");
 
-        // REST ignores a misplaced member, so only an error shows that the server reads this one.
+        // Only an error shows that the server reads this member.
         Assert.Contains("'ef'", await RunAsync(_recipes[^1].Replace("200", "\"wide\"")), StringComparison.Ordinal);
     }
 
@@ -145,9 +156,14 @@ public sealed class RecipeTests : IAsyncLifetime
         Assert.DoesNotContain("\"code\":0", output, StringComparison.Ordinal);
     }
 
+    private static string AuthorOf(int row) => row % 1000 < 100 ? "Poe" : "Austen";
+
+    private async Task<List<string>> ExportAsync(string collection) =>
+        [.. (await RunAsync($"{Export} {collection}")).Split('\n', StringSplitOptions.RemoveEmptyEntries)];
+
     private async Task<IEnumerable<string>> KeysAsync(string collection) =>
-        (await RunAsync($"""dump {collection} keys && jq -r '.rows[].id + " " + .partition' keys"""))
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal);
+        (await ExportAsync(collection)).Select(line => JsonNode.Parse(line)!).Select(row => $"{row["id"]} {row["$partition"]}")
+            .Order(StringComparer.Ordinal);
 
     private async Task<JsonNode> PostAsync(string route, string body)
     {

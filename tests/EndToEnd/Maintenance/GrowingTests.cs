@@ -176,10 +176,11 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
                 case ["minimilvus", .. var arguments]:
                     output.WriteLine(printed = await RunAsync(arguments));
                     break;
-                case ["same_count", ..]:
+                case ["cmp", ..]:
                     printed = await ExecuteAsync(
                         [.. Command([])[..^2], "sh", "-c", ManualShell.Functions.Replace("127.0.0.1:19530", _proxy!.GrpcAddress) + line]);
-                    Assert.Equal($"{_ledger.Acked} rows\n{{\"code\":0,\"data\":{{}}}}\n", printed);
+                    Assert.Equal("{\"code\":0,\"data\":{}}\n", printed);
+                    Assert.Equal(_ledger.Acked, File.ReadLines(Path.Combine(_folder.Path, "new.jsonl")).Count());
                     break;
                 default:
                     Assert.Matches(line[2..].Replace("…", ".*"), printed);
