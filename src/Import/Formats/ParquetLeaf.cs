@@ -36,12 +36,14 @@ internal sealed class ParquetLeaf<T>(
 {
     private const int BufferedEntries = 4096;
     private const int ObjectBytes = 32;
+    private const int EmptyPagesMax = 1024;
 
     private readonly short _definitionMax = reader.ColumnDescriptor.MaxDefinitionLevel;
     private readonly short[] _definitions = new short[BufferedEntries];
     private readonly short[] _repetitions = new short[BufferedEntries];
     private readonly T[] _values = new T[BufferedEntries];
     private readonly List<T> _list = [];
+    private long _unread = group.EntriesOf(reader);
     private int _entry;
     private int _entries;
     private int _value;
@@ -55,13 +57,23 @@ internal sealed class ParquetLeaf<T>(
     public override void Skip()
     {
         group.Count(ObjectBytes);
-        _entry += Definition < _definitionMax ? 1 : throw Corrupt("has a value where its neighbors have a null");
+        if (Definition == _definitionMax)
+        {
+            throw Corrupt("has a value where its neighbors have a null");
+        }
+
+        _entry++;
     }
 
     public override FileValue Read()
     {
         group.Count(ObjectBytes);
-        _entry += Definition == _definitionMax ? 1 : throw Corrupt("has a null where its neighbors have a value");
+        if (Definition != _definitionMax)
+        {
+            throw Corrupt("has a null where its neighbors have a value");
+        }
+
+        _entry++;
         return decode(_values[_value++]);
     }
 
@@ -72,34 +84,53 @@ internal sealed class ParquetLeaf<T>(
             return null;
         }
 
-        _list.Clear();
-        do
+        var run = TakeRun(repetition);
+        if (_entry < _entries)
         {
-            var end = _entry + 1;
-            while (end < _entries && _repetitions[end] >= repetition && _definitions[end] == _definitionMax)
-            {
-                end++;
-            }
-
-            var count = end - _entry;
-            group.Count(count * Unsafe.SizeOf<T>());
-            _list.AddRange(_values.AsSpan(_value, count));
-            (_entry, _value) = (end, _value + count);
+            return pack(run.ToArray());
         }
-        while (Continues(repetition) && Definition == _definitionMax);
+
+        // The list may continue in the next batch, which overwrites this one.
+        _list.Clear();
+        _list.AddRange(run);
+        while (Continues(repetition) && Definition == _definitionMax)
+        {
+            _list.AddRange(TakeRun(repetition));
+        }
+
         return pack([.. _list]);
+    }
+
+    /// <summary>Consumes the current value, and those that follow it in its list, up to a null or the end of the batch.</summary>
+    private ReadOnlySpan<T> TakeRun(int repetition)
+    {
+        var following = _repetitions.AsSpan((_entry + 1).._entries);
+        var listEnd = following.IndexOfAnyExcept((short)repetition);
+        var inList = 1 + (listEnd < 0 ? following.Length : listEnd);
+        var firstNull = _definitions.AsSpan(_entry, inList).IndexOfAnyExcept(_definitionMax);
+        var run = _values.AsSpan(_value, firstNull < 0 ? inList : firstNull);
+        group.Count(run.Length * Unsafe.SizeOf<T>());
+        _entry += run.Length;
+        _value += run.Length;
+        return run;
     }
 
     private FormatException Corrupt(string problem) =>
         new($"the file is corrupt: column '{reader.ColumnDescriptor.Path.ToDotString()}' {problem}");
 
+    /// <summary>Reads the next batch if this one is used up, which resets <see cref="_entry"/> and <see cref="_value"/>.</summary>
     private bool HasEntry()
     {
-        if (_entry == _entries && reader.HasNext)
+        for (var pages = 0; _entry == _entries && _unread > 0 && pages < EmptyPagesMax; pages++)
         {
-            // The library leaves the levels untouched, and so at 0, for a column that has none.
-            _entries = (int)reader.ReadBatch(BufferedEntries, _definitions, _repetitions, _values, out _);
-            (_entry, _value) = (0, 0);
+            // The library reports the end at each page without entries, but continues when it is asked again.
+            if (reader.HasNext)
+            {
+                // It leaves the levels untouched, and so at 0, for a column that has none.
+                _entries = (int)reader.ReadBatch(BufferedEntries, _definitions, _repetitions, _values, out _);
+                _unread -= _entries;
+                (_entry, _value) = (0, 0);
+            }
         }
 
         return _entry < _entries;

@@ -27,6 +27,13 @@ internal sealed class ParquetRowGroup(ParquetFileReader file, int index) : IDisp
         return _readers[^1];
     }
 
+    /// <summary>The number of values and nulls that the column has in this group.</summary>
+    public long EntriesOf(ColumnReader reader)
+    {
+        using var chunk = _group.MetaData.GetColumnChunkMetaData(reader.ColumnIndex);
+        return chunk.NumValues;
+    }
+
     public void BeginRow() => RowBytes = 0;
 
     public void Count(long bytes)
