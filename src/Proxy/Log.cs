@@ -47,8 +47,11 @@ internal static partial class Log
     [LoggerMessage(3015, LogLevel.Information, "Import {Import}: its {Rows} rows are visible")]
     public static partial void ImportCompleted(ILogger logger, long import, long rows);
 
-    [LoggerMessage(3008, LogLevel.Warning, "Import {Import} skipped columns that match no field: {Columns}")]
+    [LoggerMessage(3008, LogLevel.Information, "Import {Import} skipped the columns {Columns}")]
     public static partial void ImportSkipped(ILogger logger, long import, IEnumerable<string> columns);
+
+    [LoggerMessage(3030, LogLevel.Warning, "Import {Import} stored nulls or default values in fields without a column: {Fields}")]
+    public static partial void ImportLeftUnfilled(ILogger logger, long import, IEnumerable<string> fields);
 
     [LoggerMessage(3016, LogLevel.Information, "Import {Import} failed, and none of its rows is visible: {Reason}")]
     public static partial void ImportFailed(ILogger logger, long import, string reason);

@@ -66,22 +66,29 @@ public sealed class ImportTests(RestServer server) : IClassFixture<RestServer>
     }
 
     [Theory]
-    [InlineData("false", """["titel","note"]""")]
-    [InlineData("true", null)]
-    public async Task Job_names_the_columns_that_it_skips(string isDynamic, string? expected)
+    [InlineData("false")]
+    [InlineData("true")]
+    public async Task Job_names_the_columns_that_it_skips_and_the_fields_that_it_does_not_fill(string isDynamic)
     {
         await server.GetAsync("collections/create", $$"""
             {"collectionName": "skips_{{isDynamic}}", "schema": {"enableDynamicField": {{isDynamic}}, "fields": [
                 {"fieldName": "id", "dataType": "Int64", "isPrimary": true},
+                {"fieldName": "year", "dataType": "Int64", "nullable": true},
+                {"fieldName": "shelf", "dataType": "Int64", "defaultValue": 1},
                 {"fieldName": "v", "dataType": "FloatVector", "elementTypeParams": {"dim": 2} }]} }
             """);
-        await File.WriteAllTextAsync(PathOf("skips.csv"), ";ID;v;titel\n0;1;[1, 2];a");
-        await File.WriteAllTextAsync(PathOf("skips.json"), """[{"id": 2, "v": [1, 2], "titel": "b"}, {"id": 3, "v": [1, 2], "note": 1}]""");
+        Directory.CreateDirectory(PathOf("shelf=4"));
+        await File.WriteAllTextAsync(PathOf("shelf=4/a.csv"), "ID;v;titel\n1;[1, 2];a");
+        await File.WriteAllTextAsync(
+            PathOf("shelf=4/b.json"), """[{"id": 2, "v": [1, 2], "titel": "b"}, {"id": 3, "v": [1, 2], "note": 1}]""");
+        await File.WriteAllTextAsync(PathOf("empty.json"), "");
 
-        var end = await ImportAsync($"skips_{isDynamic}", """["skips.csv"], ["skips.json"]""");
+        var end = await ImportAsync(
+            $"skips_{isDynamic}", """["shelf=4/a.csv"], ["empty.json"], ["shelf=4/b.json"]""", """{"skip_columns": "note,titel"}""");
 
         Assert.Equal(3, end.GetProperty("importedRows").GetInt32());
-        Assert.Equal(expected, end.TryGetProperty("skippedColumns", out var skipped) ? skipped.GetRawText() : null);
+        Assert.Equal("""["titel","note"]""", end.GetProperty("skippedColumns").GetRawText());
+        Assert.Equal("""["year"]""", end.GetProperty("unfilledFields").GetRawText());
     }
 
     [Theory]
@@ -161,7 +168,7 @@ public sealed class ImportTests(RestServer server) : IClassFixture<RestServer>
     [InlineData("a.json", "[{\"key\": 1, \"vector\": [1, 2]}, {\"key\": 2, \"vector\": [1]}]", "row 2, 'vector': expected dim 2, found 1")]
     [InlineData("b.json", "[{\"key\": 1, \"vector\": [1, 2]}, {\"key\": 2, \"vector\"", "row 2: unexpected end of file")]
     [InlineData("c.json", "[{\"key\": 1, \"vector\": [1, 2]}, {\"key\": 2, \"vector\": [1, 2], \"key\": 1}]", "field 'key' once")]
-    [InlineData("d.json", "", "found an empty file")]
+    [InlineData("d.json", "{\"key\": 1, \"vector\": [1, 2], \"year\": 1999}", "found 'year', and the collection has no dynamic field")]
     [InlineData("e.csv", "key,vector\n1,\"[1, 2]\"\nx,\"[1, 2]\"", "row 2, 'key': expected a value of type Int64, found 'x'")]
     [InlineData("f.csv", "key,vector\n1,\"[1, 2]\",3", "row 1")]
     [InlineData("g.csv", "a,b\n1,2", "expected a header with the names of fields (key, vector)")]

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Import.Literals;
@@ -14,10 +13,8 @@ namespace MiniMilvus.Import.Formats;
 /// </summary>
 internal sealed class ChunkBuilder(ImportFields fields)
 {
-    private static readonly ByteString s_noKeys = ByteString.CopyFromUtf8("{}");
-
     private readonly RowColumn[] _columns = fields.NewColumns();
-    private readonly List<(string Name, FileValue? Value)> _keys = [];
+    private readonly DynamicKeys _keys = new(fields.Folders);
     private readonly JSONArray _dynamic = new();
     private long _bytes;
 
@@ -27,18 +24,27 @@ internal sealed class ChunkBuilder(ImportFields fields)
 
     public bool IsFull => _bytes >= IRowSource.ChunkBytes || Count >= IRowSource.ChunkRows;
 
-    /// <param name="field">An index of <see cref="ImportFields"/>.</param>
-    public void Add(int field, FileValue? value)
+    /// <param name="target">What <see cref="ImportFields.Match"/> returned for the column.</param>
+    public void Add(int target, string column, FileValue? value)
     {
         try
         {
-            if (fields[field].IsDynamic)
+            switch (target)
             {
-                AddKeys(FieldValues.Interpret(fields[field], value));
-            }
-            else if (!FieldValues.TryAdd(_columns[field], value, Numbers))
-            {
-                AddNull(field);
+                case ImportFields.Empty when value is not (null or Json { Value.Span: [(byte)'n', ..] }):
+                    throw ImportFields.NotEmpty(column, value);
+                case ImportFields.Empty or ImportFields.Skip:
+                    break;
+                case ImportFields.DynamicKey:
+                    _keys.Add(column, value);
+                    break;
+                case var field when fields[field].IsDynamic:
+                    _keys.AddAll(FieldValues.Interpret(fields[field], value));
+                    break;
+                default:
+                    AddValue(target, value, Numbers);
+                    RequireAgreementWithFolders(target, value);
+                    break;
             }
         }
         catch (Exception e) when (JsonText.IsFaulty(e))
@@ -47,22 +53,10 @@ internal sealed class ChunkBuilder(ImportFields fields)
         }
     }
 
-    /// <summary>Stores a value that matches no field in the dynamic field, if the collection has one.</summary>
-    public void AddKey(string name, FileValue? value)
-    {
-        if (fields.HasDynamicField)
-        {
-            _keys.Add((name, value));
-        }
-        else
-        {
-            fields.Skip(name);
-        }
-    }
-
     /// <param name="bytes">The approximate size of the row.</param>
     public void EndRow(long bytes)
     {
+        AddFolders();
         for (var i = 0; i < _columns.Length; i++)
         {
             if (_columns[i].Count > Count)
@@ -78,8 +72,7 @@ internal sealed class ChunkBuilder(ImportFields fields)
             }
         }
 
-        _dynamic.Data.Add(_keys.Count == 0 ? s_noKeys : UnsafeByteOperations.UnsafeWrap(JsonValues.Encode(new Members(_keys))));
-        _keys.Clear();
+        _dynamic.Data.Add(_keys.EndRow());
         _bytes += bytes + _dynamic.Data[^1].Length;
         Count++;
     }
@@ -97,11 +90,22 @@ internal sealed class ChunkBuilder(ImportFields fields)
             return null;
         }
 
-        return new RowChunk(RowColumn.ToWire(_columns, fields.HasDynamicField ? _dynamic : null), Count) { Skipped = fields.Skipped };
+        foreach (var column in _columns.Where(c => c.Named > 0))
+        {
+            fields.MarkFilled(column.Name);
+        }
+
+        var columns = RowColumn.ToWire(_columns, fields.HasDynamicField ? _dynamic : null);
+        return new RowChunk(columns, Count) { Skipped = fields.Skipped, Unfilled = fields.Unfilled };
     }
 
-    private void AddNull(int field)
+    private void AddValue(int field, FileValue? value, TextNumbers numbers)
     {
+        if (FieldValues.TryAdd(_columns[field], value, numbers))
+        {
+            return;
+        }
+
         if (!ImportFields.AcceptsNull(fields[field]))
         {
             throw new FormatException($"{FieldValues.Unexpected(fields[field].DataType, null).Message}, but the field is not nullable");
@@ -110,17 +114,34 @@ internal sealed class ChunkBuilder(ImportFields fields)
         _columns[field].AddRow(isValid: false);
     }
 
-    private void AddKeys(FileValue? value)
+    private void RequireAgreementWithFolders(int field, FileValue? value)
     {
-        // Encoding first reports a value that JSON cannot represent as an error of this column.
-        var json = value is Members ? new Json(JsonValues.Encode(value)) : value as Json;
-        var decoded = json is null ? value : JsonValues.Decode(json);
-        if (decoded is Text nested && JsonValues.TryParse(nested.Value) is { } inner)
+        foreach (var folder in fields.Folders)
         {
-            decoded = JsonValues.Decode(inner);
+            if (folder.Target == field)
+            {
+                folder.RequireAgreement(fields[field], value, Numbers);
+            }
         }
+    }
 
-        _keys.AddRange(decoded is null ? [] : (decoded as Members)?.Items
-            ?? throw new FormatException($"expected an object, found {Show(decoded)}"));
+    private void AddFolders()
+    {
+        foreach (var folder in fields.Folders)
+        {
+            if (folder.Target < 0 || _columns[folder.Target].Count > Count)
+            {
+                continue;
+            }
+
+            try
+            {
+                AddValue(folder.Target, folder.Value, folder.Numbers);
+            }
+            catch (FormatException e)
+            {
+                throw new FormatException($"folder '{folder.Folder}': {e.Message}", e);
+            }
+        }
     }
 }

@@ -5,19 +5,35 @@ namespace MiniMilvus.Import.Formats;
 
 /// <summary>The header of a CSV file. Titles and export details may precede it, and it determines the separator.</summary>
 /// <param name="IsPadded">A space follows each separator. Such spaces are then not part of the values either.</param>
-internal sealed record CsvHeader(char Separator, long Line, string[] Names, bool IsPadded)
+/// <param name="HasQuotes">A name is enclosed in quotes.</param>
+internal sealed record CsvHeader(char Separator, long Line, string[] Names, bool IsPadded, bool HasQuotes)
 {
+    private const string Unnamed = "$column";
     private const int SearchedRecordsMax = 50;
-    private const int BufferBytes = 1024 * 1024;
+    private const int SearchedBytesMax = 1024 * 1024;
+
+    /// <summary>
+    /// The names, including one for each unnamed column. Those at the start are the index of pandas, and get the names that it has in
+    /// Parquet files. The others are numbered from 1.
+    /// </summary>
+    public string[] Columns { get; } = [.. Names.Select((name, i) => name switch
+    {
+        "" when Names.Take(i).All(string.IsNullOrEmpty) => $"__index_level_{i}__",
+        "" => $"{Unnamed}{i + 1}",
+        _ => name,
+    })];
+
+    public static bool IsUnnamed(string column) =>
+        column.StartsWith(Unnamed, StringComparison.Ordinal) && int.TryParse(column.AsSpan(Unnamed.Length), out _);
 
     /// <summary>Returns the record that names the most fields. On a tie, the earlier separator and the earlier line win.</summary>
     public static async ValueTask<CsvHeader> FindAsync(
-        Stream file, ImportFields fields, IEnumerable<char> separators, CancellationToken ct)
+        Stream file, ImportFields fields, IEnumerable<char> separators, ImportOptions options, CancellationToken ct)
     {
         var records = new List<CsvHeader>();
         foreach (var separator in separators)
         {
-            await ReadCandidatesAsync(file, separator, records, ct);
+            await ReadCandidatesAsync(file, separator, options, records, ct);
         }
 
         var best = records.MaxBy(r => r.Names.Where(fields.Contains).Distinct(StringComparer.OrdinalIgnoreCase).Count());
@@ -33,32 +49,24 @@ internal sealed record CsvHeader(char Separator, long Line, string[] Names, bool
             : best;
     }
 
-    public static CsvReaderOptions Options(Stream file, char separator, bool trims) => new()
+    private static async Task ReadCandidatesAsync(
+        Stream file, char separator, ImportOptions options, List<CsvHeader> records, CancellationToken ct)
     {
-        Separator = separator,
-        HasHeader = false,
-        TrackLineNumbers = true,
-        TrimWhitespace = trims,
-        MaxRecordSize = IRowSource.RowBytesMax,
-        BufferSize = (int)Math.Clamp(file.Length, 256, BufferBytes),
-    };
-
-    private static async Task ReadCandidatesAsync(Stream file, char separator, List<CsvHeader> records, CancellationToken ct)
-    {
-        await using var text = await TextFile.ToUtf8Async(file, ct);
-        await using var reader = CsvReader.Create(text ?? file, Options(file, separator, trims: true), leaveOpen: true);
+        await using var text = await CsvRecords.OpenAsync(file, separator, trims: true, options, onMalformed: null, ct);
+        var reader = text.Reader;
         try
         {
             for (var count = 0; count < SearchedRecordsMax && await reader.ReadAsync(ct); count++)
             {
-                if (reader.ByteOffset + reader.RawRecord.Length > BufferBytes)
+                if (reader.ByteOffset + reader.RawRecord.Length > SearchedBytesMax)
                 {
                     return;
                 }
 
                 var cells = Enumerable.Range(0, reader.FieldCount);
                 var isPadded = reader.FieldCount > 1 && cells.Skip(1).All(i => reader.GetRawSpan(i).StartsWith((byte)' '));
-                records.Add(new CsvHeader(separator, reader.LineNumber, [.. cells.Select(i => reader.GetString(i).Trim())], isPadded));
+                string[] names = [.. cells.Select(i => reader.GetString(i).Trim())];
+                records.Add(new CsvHeader(separator, reader.LineNumber, names, isPadded, cells.Any(text.IsQuoted)));
             }
         }
         catch (CsvFormatException) when (records.Count > 0)

@@ -6,48 +6,47 @@ using MiniMilvus.Import.Values;
 
 namespace MiniMilvus.Import.Formats;
 
-/// <summary>
-/// CSV and TSV files with a header. Columns that match no field go into the dynamic field as strings, or are skipped if the collection has
-/// none, as in Milvus.
-/// </summary>
+/// <summary>CSV and TSV files with a header. Columns that match no field go into the dynamic field as strings.</summary>
 internal sealed class CsvRows : IRowSource
 {
     private readonly Stream _file;
-    private readonly Stream? _transcoded;
+    private readonly CsvRecords _records;
+    private readonly CsvReader _reader;
+    private readonly QuotingCheck _quoting;
     private readonly ImportFields _fields;
     private readonly CsvHeader _header;
     private readonly int[] _matches;
     private readonly byte[] _null;
-    private readonly CsvReader _reader;
 
-    private CsvRows(Stream file, Stream? transcoded, ImportFields fields, CsvHeader header, int[] matches, string nullKey)
+    private CsvRows(
+        Stream file, CsvRecords records, QuotingCheck quoting, ImportFields fields, CsvHeader header, int[] matches, byte[] none)
     {
-        (_file, _transcoded, _fields, _header, _matches) = (file, transcoded, fields, header, matches);
-        _null = Encoding.UTF8.GetBytes(nullKey);
+        (_file, _records, _reader, _quoting) = (file, records, records.Reader, quoting);
+        (_fields, _header, _matches, _null) = (fields, header, matches, none);
         fields.Numbers.ImpliesPoint = header.Separator == ',';
-        var options = CsvHeader.Options(file, header.Separator, header.IsPadded) with { OnMalformedRecord = RejectBadQuotes };
-        _reader = CsvReader.Create(transcoded ?? file, options, leaveOpen: true);
     }
 
     public long BytesRead => _file.Position;
 
     /// <param name="separators">The candidates, most likely first.</param>
-    /// <param name="nullKey">The text that stands for null.</param>
     public static async ValueTask<CsvRows> OpenAsync(
-        Stream file, ImportFields fields, IEnumerable<char> separators, string nullKey, CancellationToken ct)
+        Stream file, ImportFields fields, IEnumerable<char> separators, ImportOptions options, CancellationToken ct)
     {
-        var header = await CsvHeader.FindAsync(file, fields, separators, ct);
+        var header = await CsvHeader.FindAsync(file, fields, separators, options, ct);
         int[] matches;
         try
         {
-            matches = fields.HasDynamicField ? fields.Match(header.Names) : fields.MatchAny(header.Names);
+            matches = fields.Match(header.Columns);
         }
         catch (FormatException e)
         {
             throw new FormatException($"line {header.Line}: {e.Message}", e);
         }
 
-        return new CsvRows(file, await TextFile.ToUtf8Async(file, ct), fields, header, matches, nullKey);
+        bool[] isText = [.. matches.Select(m => m < 0 || fields[m].DataType is DataType.VarChar or DataType.Json)];
+        var quoting = new QuotingCheck(file, header, options, isText);
+        var records = await quoting.OpenRecordsAsync(ct);
+        return new CsvRows(file, records, quoting, fields, header, matches, Encoding.UTF8.GetBytes(options.NullKey));
     }
 
     public async ValueTask<RowChunk?> ReadAsync(CancellationToken ct)
@@ -55,13 +54,14 @@ internal sealed class CsvRows : IRowSource
         var rows = new ChunkBuilder(_fields);
         while (!rows.IsFull && await _reader.ReadAsync(ct))
         {
-            if (_reader.LineNumber == _header.Line || IsBlank())
+            if (_reader.LineNumber == _header.Line || _records.IsBlank)
             {
                 continue;
             }
 
             if (_reader.LineNumber > _header.Line)
             {
+                await _quoting.CheckAsync(_records, ct);
                 AddRow(rows);
             }
             else if (IsValidRow())
@@ -76,26 +76,11 @@ internal sealed class CsvRows : IRowSource
 
     public async ValueTask DisposeAsync()
     {
-        await _reader.DisposeAsync();
-        await (_transcoded?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await _records.DisposeAsync();
         await _file.DisposeAsync();
     }
 
-    private void RejectBadQuotes(CsvMalformedRecord record)
-    {
-        // Many TSV writers do not quote at all, so a quote inside a value is an ordinary character.
-        var isUnquotedTsv = _header.Separator == '\t' && !$"\t{record.RawRecord}".Contains("\t\"", StringComparison.Ordinal);
-        if (record.LineNumber >= _header.Line && !isUnquotedTsv)
-        {
-            throw new FormatException($"line {record.LineNumber}: expected a value with quotes to be enclosed in quotes, with its own "
-                + $"quotes doubled, found '{FileValue.Shorten(record.RawRecord)}' ({record.Reason})");
-        }
-    }
-
     private string Shown() => FileValue.Shorten(Encoding.UTF8.GetString(_reader.RawRecord));
-
-    /// <summary>Spreadsheets save an empty row as bare separators.</summary>
-    private bool IsBlank() => Enumerable.Range(0, _reader.FieldCount).All(i => _reader.GetSpan(i).Trim(" \t"u8).IsEmpty);
 
     private bool IsValidRow()
     {
@@ -118,19 +103,17 @@ internal sealed class CsvRows : IRowSource
         {
             if (_reader.FieldCount != _matches.Length)
             {
-                throw new FormatException($"expected {_matches.Length} values as in the header, found {_reader.FieldCount}: '{Shown()}'");
+                var remedy = _reader.RawRecord.Contains((byte)'"') ? $"; {QuotingCheck.Remedy}" : "";
+                throw new FormatException(
+                    $"expected {_matches.Length} values as in the header, found {_reader.FieldCount}: '{Shown()}'{remedy}");
             }
 
             for (var i = 0; i < _matches.Length; i++)
             {
-                column = _header.Names[i];
-                if (_matches[i] != ImportFields.None)
+                column = _header.Columns[i];
+                if (_matches[i] != ImportFields.Skip)
                 {
-                    AddCell(rows, _matches[i], Cell(i, _fields[_matches[i]]));
-                }
-                else if (column.Length > 0 && _fields.HasDynamicField) // pandas saves its index in a column without a name.
-                {
-                    rows.AddKey(column, new FileValue.Text(TextFile.Decode(_reader.GetSpan(i))));
+                    AddCell(rows, _matches[i], column, Cell(i));
                 }
             }
 
@@ -143,11 +126,11 @@ internal sealed class CsvRows : IRowSource
         }
     }
 
-    private static void AddCell(ChunkBuilder rows, int field, FileValue.Text? cell)
+    private static void AddCell(ChunkBuilder rows, int target, string column, FileValue.Text? cell)
     {
         try
         {
-            rows.Add(field, cell);
+            rows.Add(target, column, cell);
         }
         catch (FormatException e) when (!e.Message.Contains(FileValue.Show(cell), StringComparison.Ordinal))
         {
@@ -155,21 +138,24 @@ internal sealed class CsvRows : IRowSource
         }
     }
 
-    private FileValue.Text? Cell(int at, FieldSchema field)
+    private FileValue.Text? Cell(int at) => IsNull(at) ? null : new FileValue.Text(TextFile.Decode(_reader.GetSpan(at)));
+
+    private bool IsNull(int at)
     {
         var cell = _reader.GetSpan(at);
-        if (cell.SequenceEqual(_null) && ImportFields.AcceptsNull(field) && !(field.DataType == DataType.VarChar && IsEmptyString(at)))
+        var target = _matches[at];
+        if (target == ImportFields.Empty)
         {
-            return null;
+            return cell.Trim(" "u8).IsEmpty || cell.SequenceEqual(_null);
         }
 
-        return new FileValue.Text(TextFile.Decode(cell));
-    }
+        if (!cell.SequenceEqual(_null) || (target >= 0 && !ImportFields.AcceptsNull(_fields[target])))
+        {
+            return false;
+        }
 
-    /// <summary>
-    /// DuckDB, polars and pyarrow write an empty string as "" and a null as nothing. A writer that quotes every cell makes no such
-    /// distinction.
-    /// </summary>
-    private bool IsEmptyString(int at) => _reader.GetRawSpan(at).Trim(" "u8).SequenceEqual("\"\""u8)
-        && Enumerable.Range(0, _reader.FieldCount).Any(i => !_reader.GetRawSpan(i).TrimStart(" "u8).StartsWith((byte)'"'));
+        // Writers quote a string that would otherwise read as a null. One that quotes every cell also writes a null as "".
+        var isString = target == ImportFields.DynamicKey || _fields[target].DataType == DataType.VarChar;
+        return !isString || !_records.IsQuoted(at) || (cell.IsEmpty && _quoting.QuotesEveryCell);
+    }
 }

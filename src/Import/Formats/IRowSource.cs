@@ -7,6 +7,9 @@ internal sealed record RowChunk(IReadOnlyList<FieldData> Columns, int Rows)
 {
     /// <inheritdoc cref="ImportFields.Skipped"/>
     public IReadOnlyList<string> Skipped { get; init; } = [];
+
+    /// <summary>The fields that no column has filled up to this chunk. The last chunk has the list for the whole file.</summary>
+    public IReadOnlyList<string> Unfilled { get; init; } = [];
 }
 
 /// <summary>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using MiniMilvus.Core.Errors;
@@ -11,7 +12,16 @@ namespace MiniMilvus.Import.Formats;
 /// <param name="DecimalMark">The decimal mark of numbers in text; null to infer it. Milvus has no such option.</param>
 internal sealed partial record ImportOptions(TimeSpan? Timeout, char? Separator, string NullKey, char? DecimalMark = null)
 {
-    private const string Names = "timeout, sep, nullkey and decimal";
+    private const string Names = "timeout, skip_columns, sep, quote, escape, nullkey and decimal";
+
+    /// <summary>The columns that are not imported.</summary>
+    public ImmutableHashSet<string> SkipColumns { get; init; } = [];
+
+    /// <summary>Whether quotes enclose values in CSV files; null if the file must show it.</summary>
+    public bool? IsQuoted { get; init; }
+
+    /// <summary>What precedes a quote within a quoted value; null if the file must show that it is another quote.</summary>
+    public char? Escape { get; init; }
 
     public static ImportOptions Of(IEnumerable<KeyValuePair<string, string>> given)
     {
@@ -22,6 +32,11 @@ internal sealed partial record ImportOptions(TimeSpan? Timeout, char? Separator,
             {
                 "timeout" => options with { Timeout = Duration(value) },
                 "sep" => options with { Separator = Character(value) },
+                "skip_columns" => options with { SkipColumns = Columns(value) },
+                "quote" when value is "\"" or "none" or "" => options with { IsQuoted = value == "\"" },
+                "quote" => throw MiniMilvusException.Invalid($"option quote: expected '\"' or 'none', found '{value}'"),
+                "escape" when value is "\"" or "\\" => options with { Escape = value[0] },
+                "escape" => throw MiniMilvusException.Invalid($"option escape: expected '\"' or '\\', found '{value}'"),
                 "nullkey" => options with { NullKey = value },
                 "decimal" when value is "." or "," => options with { DecimalMark = value[0] },
                 "decimal" => throw MiniMilvusException.Invalid($"option decimal: expected '.' or ',', found '{value}'"),
@@ -34,8 +49,17 @@ internal sealed partial record ImportOptions(TimeSpan? Timeout, char? Separator,
             };
         }
 
+        if (options is { IsQuoted: false, Escape: not null })
+        {
+            throw MiniMilvusException.Invalid("option escape: it applies within quotes, but the option 'quote' is 'none'; remove one");
+        }
+
         return options;
     }
+
+    private static ImmutableHashSet<string> Columns(string value) => value.StartsWith("[\"", StringComparison.Ordinal)
+        ? throw MiniMilvusException.Invalid($"option skip_columns: expected one string of comma-separated names, found {value}")
+        : [.. value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
 
     private static char Character(string value) => value switch
     {

@@ -8,7 +8,7 @@ namespace MiniMilvus.Import.Formats;
 
 /// <summary>
 /// Rows as JSON objects: in an array, in the array "rows" of an object (as Milvus's writers save them), or one per line. The file is read
-/// incrementally; a row must fit into memory. Keys that match no field go into the dynamic field, or are skipped if there is none.
+/// incrementally; a row must fit into memory.
 /// </summary>
 internal sealed class JsonRows : IRowSource
 {
@@ -100,14 +100,7 @@ internal sealed class JsonRows : IRowSource
             for (var i = 0; i < matches.Length; i++)
             {
                 key = members[i].Name;
-                if (matches[i] == ImportFields.None)
-                {
-                    rows.AddKey(key, members[i].Value);
-                }
-                else
-                {
-                    rows.Add(matches[i], members[i].Value);
-                }
+                rows.Add(matches[i], key, members[i].Value);
             }
 
             key = null;
@@ -137,7 +130,7 @@ internal sealed class JsonRows : IRowSource
 
             if (_start == _end)
             {
-                return _hasEnded && _place is Place.Lines or Place.End;
+                return _hasEnded && _place is Place.Begin or Place.Lines or Place.End;
             }
 
             var next = _buffer[_start];
@@ -252,9 +245,7 @@ internal sealed class JsonRows : IRowSource
     {
         if (_hasEnded)
         {
-            throw MiniMilvusException.Invalid(_place == Place.Begin
-                ? "expected rows, found an empty file"
-                : $"row {row}: unexpected end of file inside the row or the array");
+            throw MiniMilvusException.Invalid($"row {row}: unexpected end of file inside the row or the array");
         }
 
         var kept = _end - _start;

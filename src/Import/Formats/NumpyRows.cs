@@ -8,9 +8,7 @@ using static MiniMilvus.Import.Values.FileValue;
 
 namespace MiniMilvus.Import.Formats;
 
-/// <summary>
-/// One .npy file per field, named after the field ($meta.npy for the dynamic field). Files that match no field are skipped, as in Milvus.
-/// </summary>
+/// <summary>One .npy file per column, named after the column ($meta.npy for the dynamic field).</summary>
 internal sealed class NumpyRows : IRowSource
 {
     private const long NotATime = long.MinValue;
@@ -36,7 +34,7 @@ internal sealed class NumpyRows : IRowSource
     {
         var columns = new List<Column>();
         var matches = fields.MatchAny([.. files.Select(f => f.Name)]);
-        foreach (var ((name, file), field) in files.Zip(matches).Where(f => f.Second != ImportFields.None))
+        foreach (var ((name, file), field) in files.Zip(matches).Where(f => f.Second != ImportFields.Skip))
         {
             try
             {
@@ -88,12 +86,12 @@ internal sealed class NumpyRows : IRowSource
         {
             for (; at < _columns.Count; at++)
             {
-                var (field, _, _, header) = _columns[at];
+                var (field, name, _, header) = _columns[at];
                 var row = blocks[at].AsSpan(rows.Count * header.RowBytes, header.RowBytes);
-                var type = _fields[field].DataType;
+                var type = field >= 0 ? _fields[field].DataType : DataType.Json;
                 var isList = header.PerRow > 1
                     || (header.Kind is not ('U' or 'S') && (type == DataType.Array || VectorText.IsVector(type)));
-                rows.Add(field, isList ? ReadList(header, row) : Read(header, row));
+                rows.Add(field, name, isList ? ReadList(header, row) : Read(header, row));
             }
 
             rows.EndRow(_rowBytes);

@@ -69,7 +69,7 @@ internal abstract class ParquetNode
                 [var key, var value] when logical is MapLogicalType =>
                     new Map(new Repeated(new Struct([("key", Field(key, group, inner)), ("value", Field(value, group, inner))]), inner)),
                 // The standard list wraps each element in a group. In the lists of older writers, the repeated node is the element.
-                [var element] when repeated.Name != "array" && repeated.Name != $"{node.Name}_tuple" =>
+                [{ Repetition: not Repetition.Repeated } element] when repeated.Name != "array" && repeated.Name != $"{node.Name}_tuple" =>
                     new Repeated(Field(element, group, inner), inner),
                 _ => Field(repeated, group, levels),
             };
@@ -134,7 +134,7 @@ internal abstract class ParquetNode
 
         protected override ParquetLeaf[] Leaves { get; } = [.. members.SelectMany(m => m.Node.Leaves)];
 
-        public override FileValue Read() => new Members(Array.ConvertAll(members, m => (m.Name, m.Node.Read())));
+        public override FileValue Read() => new Members(Array.ConvertAll(members, m => (m.Name, m.Node.Read())), IsStruct: true);
     }
 
     private sealed class Map(Repeated entries) : Wrapper(entries)
@@ -147,6 +147,7 @@ internal abstract class ParquetNode
         private static string NameOf(FileValue? key) => key switch
         {
             Text text => text.Value,
+            Bytes { AsText: { } text } => text,
             Flag or Integer or Real or Number or Formatted => Show(key),
             _ => throw new FormatException($"expected a string or a number as the key of a map, found {Show(key)}"),
         };

@@ -7,7 +7,7 @@ namespace MiniMilvus.Import.Formats;
 
 /// <summary>
 /// Apache Parquet. One page per column is in memory at a time, so the size of a row group does not matter (pandas writes a million rows
-/// per group). Columns that match no field are skipped, as in Milvus.
+/// per group).
 /// </summary>
 internal sealed class ParquetRows : IRowSource
 {
@@ -16,7 +16,7 @@ internal sealed class ParquetRows : IRowSource
     private readonly ParquetFileReader _reader;
     private readonly ImportFields _fields;
     private readonly long _rows;
-    private readonly List<(int Field, string Name, Node Node)> _columns;
+    private readonly List<(int Target, string Name, Node Node)> _columns;
     private ParquetRowGroup? _group;
     private ParquetNode[] _nodes = [];
     private int _nextGroup;
@@ -29,7 +29,7 @@ internal sealed class ParquetRows : IRowSource
         _rows = reader.FileMetaData.NumRows;
         var nodes = reader.FileMetaData.Schema.GroupNode.Fields;
         var matches = fields.MatchAny([.. nodes.Select(n => n.Name)]);
-        _columns = [.. matches.Zip(nodes, (field, node) => (field, node.Name, node)).Where(c => c.field != ImportFields.None)];
+        _columns = [.. matches.Zip(nodes, (field, node) => (field, node.Name, node)).Where(c => c.field != ImportFields.Skip)];
     }
 
     public long BytesRead => _rows <= _read ? _file.Length : (long)((double)_read / _rows * _file.Length);
@@ -95,7 +95,7 @@ internal sealed class ParquetRows : IRowSource
             group.BeginRow();
             for (; at < _nodes.Length; at++)
             {
-                rows.Add(_columns[at].Field, _nodes[at].Read());
+                rows.Add(_columns[at].Target, _columns[at].Name, _nodes[at].Read());
             }
 
             rows.EndRow(group.RowBytes);

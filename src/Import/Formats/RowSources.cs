@@ -52,6 +52,7 @@ internal static partial class RowSources
 
     /// <summary>
     /// Takes ownership of the files: they are closed with the source, or when this call fails. An error in their content is Invalid.
+    /// Each folder of the paths that is called name=value adds a column.
     /// </summary>
     public static async ValueTask<IRowSource> OpenAsync(
         ImmutableArray<string> paths, IReadOnlyList<Stream> files, CollectionSchema schema, ImportOptions options, IComputePool pool,
@@ -59,12 +60,12 @@ internal static partial class RowSources
     {
         try
         {
-            var fields = new ImportFields(schema, options.DecimalMark);
+            var fields = new ImportFields(schema, options, paths);
             var separators = options.Separator?.ToString() ?? (ExtensionOf(paths[0]) == ".tsv" ? "\t,;|" : ",;\t|");
             return ExtensionOf(paths[0]) switch
             {
                 Numpy => await NumpyRows.OpenAsync([.. paths.Zip(files, (p, f) => (Path.GetFileNameWithoutExtension(p), f))], fields, ct),
-                ".csv" or ".tsv" => await CsvRows.OpenAsync(files[0], fields, separators, options.NullKey, ct),
+                ".csv" or ".tsv" => await CsvRows.OpenAsync(files[0], fields, separators, options, ct),
                 ".parquet" => await OpenParquetAsync(files[0], fields, pool, ct),
                 _ => await JsonRows.OpenAsync(files[0], fields, ct),
             };

@@ -1,4 +1,3 @@
-using System.Text;
 using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Import.Literals;
@@ -63,6 +62,12 @@ internal static class FieldValues
             return JsonValues.TryParse(JsonText.TextOf(encoded.Value.Span)) ?? encoded;
         }
 
+        if (type == DataType.Json && value is Text { IsJson: true } declared && JsonValues.TryParse(declared.Value) is { } document)
+        {
+            // Even the document null is a value: the file has its own notation for a missing one.
+            return document;
+        }
+
         value = value switch
         {
             Bytes { Value: [0 or 1, ..] } wkb when type == DataType.Geometry => new Text(WellKnownBinary.ToText(wkb.Value)),
@@ -83,11 +88,8 @@ internal static class FieldValues
             : value;
     }
 
-    /// <summary>Some writers save text without marking it as a string. A zero byte shows that the bytes are something else.</summary>
     private static Text Decode(DataType type, Bytes bytes) =>
-        bytes.Value.Contains((byte)0) || !System.Text.Unicode.Utf8.IsValid(bytes.Value)
-            ? throw new FormatException($"{Unexpected(type, bytes).Message} that are not UTF-8 text")
-            : new Text(Encoding.UTF8.GetString(bytes.Value));
+        new(bytes.AsText ?? throw new FormatException($"{Unexpected(type, bytes).Message} that are not UTF-8 text"));
 
     private static FileValue? Parse(FieldSchema field, Text text)
     {

@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Numerics;
+using System.Text;
+using System.Text.Unicode;
 using MiniMilvus.Import.Literals;
 
 namespace MiniMilvus.Import.Values;
@@ -55,13 +57,18 @@ internal abstract record FileValue
     /// <param name="Ticks">For a timestamp, the count since 1970 in the unit of its column.</param>
     public sealed record Formatted(string Value, long? Ticks = null) : FileValue;
 
-    public sealed record Bytes(byte[] Value) : FileValue;
+    public sealed record Bytes(byte[] Value) : FileValue
+    {
+        /// <summary>Some writers save text without marking it as a string. A zero byte shows that the bytes are something else.</summary>
+        public string? AsText => Value.Contains((byte)0) || !Utf8.IsValid(Value) ? null : Encoding.UTF8.GetString(Value);
+    }
 
     /// <summary>One well-formed JSON value that has not been decoded yet.</summary>
     public sealed record Json(ReadOnlyMemory<byte> Value) : FileValue;
 
     /// <summary>A struct, a map or a JSON object.</summary>
-    public sealed record Members(IReadOnlyList<(string Name, FileValue? Value)> Items) : FileValue;
+    /// <param name="IsStruct">All rows have the same members, so a null also stands for a member that the row does not have.</param>
+    public sealed record Members(IReadOnlyList<(string Name, FileValue? Value)> Items, bool IsStruct = false) : FileValue;
 
     public abstract record Sequence : FileValue
     {

@@ -112,6 +112,9 @@ internal static class JsonValues
             case Text { IsJson: false } text:
                 writer.WriteStringValue(text.Value);
                 break;
+            case Bytes { AsText: { } unmarked }:
+                writer.WriteStringValue(unmarked);
+                break;
             case Formatted formatted:
                 writer.WriteStringValue(formatted.Value);
                 break;

@@ -98,6 +98,8 @@ internal static partial class CompatibilityTable
 
         Applied(ImportOption, "timeout sep nullkey"),
         Applied(ImportOption, "decimal", "Specific to MiniMilvus: see [numbers in text](import.md#numbers-in-text)."),
+        Applied(ImportOption, "quote escape", "Specific to MiniMilvus: see [quoting](import.md#quoting)."),
+        Applied(ImportOption, "skip_columns", "Specific to MiniMilvus. Milvus skips [columns](import.md#columns) without a field unasked."),
         NoEffect(ImportOption, "skip_disk_quota_check", "There is no disk quota."),
         Rejected(ImportOption, "backup l0_import start_ts end_ts storage_version", "Milvus's binlog files cannot be imported."),
     ];

@@ -124,6 +124,8 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
 
     public static List<string> SkippedColumnsOf(IEnumerable<ImportFile> files) => [.. files.SelectMany(f => f.SkippedColumns ?? [])];
 
+    public static List<string> UnfilledFieldsOf(IEnumerable<ImportFile> files) => [.. files.SelectMany(f => f.UnfilledFields ?? [])];
+
     private static IEnumerable<ImportRecord> ImportsOf(CatalogSnapshot snapshot, string database, string name)
     {
         Catalog.RequireDatabase(snapshot, database);
@@ -157,6 +159,11 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
         if (SkippedColumnsOf(import.Files) is [_, ..] skipped)
         {
             Add("skipped_columns", string.Join(',', skipped));
+        }
+
+        if (UnfilledFieldsOf(import.Files) is [_, ..] unfilled)
+        {
+            Add("unfilled_fields", string.Join(',', unfilled));
         }
 
         if (import.Reason.Length > 0)

@@ -74,6 +74,7 @@ internal sealed class ImportJob(
         try
         {
             var listed = ImportHandler.SkippedColumnsOf(Files.Take(at));
+            var listedFields = ImportHandler.UnfilledFieldsOf(Files.Take(at));
             await using var source = await OpenAsync(Files[at].Paths, ct);
             while (await RowSources.ReadAsync(source, rows, ct) is { } chunk)
             {
@@ -83,7 +84,13 @@ internal sealed class ImportJob(
                 writing = writer.WriteAsync(writes, ct);
                 rows += chunk.Rows;
                 var skipped = chunk.Skipped.Except(listed).Take(ImportFields.SkippedMax - listed.Count).ToImmutableArray();
-                Report(at, Files[at] with { BytesRead = source.BytesRead, SkippedColumns = skipped.IsEmpty ? null : skipped });
+                var unfilled = chunk.Unfilled.Except(listedFields).ToImmutableArray();
+                Report(at, Files[at] with
+                {
+                    BytesRead = source.BytesRead,
+                    SkippedColumns = skipped.IsEmpty ? null : skipped,
+                    UnfilledFields = unfilled.IsEmpty ? null : unfilled,
+                });
             }
 
             await writing;

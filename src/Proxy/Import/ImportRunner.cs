@@ -284,6 +284,11 @@ internal sealed class ImportRunner(
             {
                 Log.ImportSkipped(logger, import.Id, skipped);
             }
+
+            if (ImportHandler.UnfilledFieldsOf(files) is [_, ..] unfilled)
+            {
+                Log.ImportLeftUnfilled(logger, import.Id, unfilled);
+            }
         }
         else
         {

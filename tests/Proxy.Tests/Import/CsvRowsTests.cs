@@ -48,8 +48,8 @@ public sealed class CsvRowsTests
     [Theory]
     [InlineData("id;price\n1;1,234\n2;0,5", "id=1 price=1.234", "id=2 price=0.5")]
     [InlineData("id,price\n1,1.234", "id=1 price=1.234")]
-    [InlineData("id,name\n1,\"\"\n2,\n\"3\",\"\"\n4, a ", "id=1 name=''", "id=2", "id=3", "id=4 name=' a '")]
-    [InlineData("id,name,Name,\n1,a,b,c", "id=1 name='a' $meta={\"Name\":\"b\"}")]
+    [InlineData("id,name\n1,\"\"\n2,\n\"3\",\"\"\n4, a ", "id=1 name=''", "id=2", "id=3 name=''", "id=4 name=' a '")]
+    [InlineData("id,name,Name,\n1,a,b,", "id=1 name='a' $meta={\"Name\":\"b\"}")]
     [InlineData("id\tname\n1\t5\" disk", "id=1 name='5\" disk'")]
     public async Task Cell_is_read_in_the_context_of_its_file(string text, params string[] rows) =>
         Assert.Equal(rows, await s_reader.ReadAsync("a.csv", text));

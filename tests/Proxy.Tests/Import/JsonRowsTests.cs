@@ -8,7 +8,8 @@ namespace MiniMilvus.Proxy.Tests.Import;
 public sealed class JsonRowsTests
 {
     [Theory]
-    [InlineData("id:Int64 n:Int8?", """[{"id": 1, "other": {"a": 1}, "$meta": {"b": 2}}]""", "id=1")]
+    [InlineData("id:Int64", "")]
+    [InlineData("id:Int64", "\uFEFF\r\n")]
     [InlineData("id:Int64 n:Int8?", """{"ID": 1.0, "N": "2"}""", "id=1 n=2")]
     [InlineData("id:Int64 n:Int8? $meta", """{"id": 1, "N": 2, "$meta": "{\"b\": 3}"}""", """id=1 $meta={"N":2,"b":3}""")]
     [InlineData("id:Int64 rows:Array/Int64", "{\"rows\": [5], \"id\": 1}\n{\"rows\": [], \"id\": 2}", "id=1 rows=[5]", "id=2 rows=[]")]
@@ -23,6 +24,7 @@ public sealed class JsonRowsTests
     [Theory]
     [InlineData("""{"rows": [{"id": 1}]} {"rows": [{"id": 2}]}""", "expected nothing after the array of rows")]
     [InlineData("""{"rows": [{"id": 1}]""", "unexpected end of file inside")]
+    [InlineData("{", "unexpected end of file inside")]
     [InlineData("""{"id": {"0": 1, "1": 2}}""", "orient='records'")]
     [InlineData("""{"columns": ["id"], "data": [[1]]}""", "orient='records'")]
     [InlineData("""[{"id": 1}, {"id": 1.5}]""", "row 2, 'id': expected a value of type Int64, found 1.5")]
@@ -52,8 +54,9 @@ public sealed class JsonRowsTests
         var schema = new CollectionSchema { Fields = { Wire.Scalar("document", DataType.Json) } };
         var document = $"[{string.Join(',', Enumerable.Repeat(0, 250_000))}]";
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var fields = new ImportFields(schema, ImportOptions.Of([]), []);
         await using var rows = await JsonRows.OpenAsync(
-            new PiecesStream(Encoding.UTF8.GetBytes($"[{{\"document\": {document}}}]")), new ImportFields(schema), limit.Token);
+            new PiecesStream(Encoding.UTF8.GetBytes($"[{{\"document\": {document}}}]")), fields, limit.Token);
         var chunk = await rows.ReadAsync(limit.Token);
         Assert.Equal(document, Assert.Single(Assert.Single(chunk!.Columns).Scalars.JsonData.Data).ToStringUtf8());
         Assert.Null(await rows.ReadAsync(limit.Token));

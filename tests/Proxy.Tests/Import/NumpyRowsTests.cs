@@ -42,21 +42,4 @@ public sealed class NumpyRowsTests
     [MemberData(nameof(Rejected))]
     public async Task Value_or_header_is_rejected(string type, byte[] file, string pattern) => Assert.Matches(
         pattern, (await Assert.ThrowsAsync<MiniMilvusException>(() => new ImportReader($"c:{type}").ReadAsync(("c.npy", file)))).Message);
-
-    [Fact]
-    public async Task File_without_a_field_is_named_as_skipped_despite_a_dynamic_field()
-    {
-        var file = ImportReader.Numpy("<i8", "1,", 7L);
-        await using var source = await new ImportReader("id:Int64 $meta").OpenAsync(("id.npy", file), ("other.npy", file));
-        Assert.Equal(["other"], (await source.ReadAsync(default))!.Skipped);
-    }
-
-    [Fact]
-    public async Task Files_that_match_no_field_are_skipped_unless_none_matches()
-    {
-        var reader = new ImportReader("id:Int64");
-        Assert.Equal(["id=4"], await reader.ReadAsync(("extra.npy", [1]), ("ID.npy", Numpy("<i8", "1,", 4L)), ("$meta.npy", [])));
-        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => reader.ReadAsync(("extra.npy", Numpy("<i8", "1,", 4L))));
-        Assert.Equal("expected the names of fields (id), found extra", error.Message);
-    }
 }

@@ -64,6 +64,22 @@ public sealed class ParquetLayoutTests
         Assert.Equal(["$meta={\"k\":4}"], await new ImportReader("id:Int64? $meta").ReadAsync(("a.parquet", file)));
     }
 
+    [Fact]
+    public async Task Json_column_holds_documents_even_if_they_are_strings_or_null()
+    {
+        var file = Save(new Column<string>("c", LogicalType.Json()), "\"123\"", "\"[1]\"", "null", "123");
+        Assert.Equal(["c=\"123\"", "c=\"[1]\"", "c=null", "c=123"], await new ImportReader("c:Json").ReadAsync(("a.parquet", file)));
+    }
+
+    [Fact]
+    public async Task Null_member_of_a_struct_adds_no_dynamic_key()
+    {
+        var meta = new GroupNode("$meta", Repetition.Required,
+            [new PrimitiveNode("k", Repetition.Optional, LogicalType.None(), PhysicalType.Int32)]);
+        var file = Save(meta, writer => ((ColumnWriter<int>)writer).WriteBatch(2, [1, 0], [0, 0], [4]));
+        Assert.Equal(["$meta={\"k\":4}", ""], await new ImportReader("id:Int64? $meta").ReadAsync(("a.parquet", file)));
+    }
+
     internal static byte[] Save<T>(Column<T> column, params T?[] values) => Save(column.CreateSchemaNode(), writer =>
     {
         using var logical = writer.LogicalWriter<T>();

@@ -122,10 +122,17 @@ public sealed class ParquetTypeTests
         var file = ("a.parquet", ImportReader.Fixture("types.parquet"));
         foreach (var type in s_fieldTypes)
         {
-            Assert.Equal(["", ""], await new ImportReader($"nothing:{type}?").ReadAsync(file));
-            var error = await Assert.ThrowsAsync<MiniMilvusException>(() => new ImportReader($"nothing:{type}").ReadAsync(file));
+            Assert.Equal(["", ""], await Reader(file.Item2, "nothing", $"{type}?").ReadAsync(file));
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(() => Reader(file.Item2, "nothing", type).ReadAsync(file));
             Assert.Matches("^row 1, 'nothing': .* not nullable; the column has the type null$", error.Message);
         }
+    }
+
+    private static ImportReader Reader(byte[] file, string column, string type)
+    {
+        using var parquet = new ParquetSharp.ParquetFileReader(new MemoryStream(file));
+        var others = parquet.FileMetaData.Schema.GroupNode.Fields.Select(f => f.Name).Where(name => name != column);
+        return new ImportReader($"{column}:{type}", KeyValuePair.Create("skip_columns", string.Join(',', others)));
     }
 
     private static async Task CheckAsync(byte[] file, string column, string columnType, params string[] accepted)
@@ -138,7 +145,7 @@ public sealed class ParquetTypeTests
             string found;
             try
             {
-                found = string.Join(" and ", await new ImportReader($"{column}:{type}?").ReadAsync(("a.parquet", file)));
+                found = string.Join(" and ", await Reader(file, column, $"{type}?").ReadAsync(("a.parquet", file)));
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
             {

@@ -19,4 +19,8 @@ public sealed record ImportFile(ImmutableArray<string> Paths)
     /// <summary>Its columns that are not stored, except those that an earlier file of the import lists. Null if there are none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<string>? SkippedColumns { get; init; }
+
+    /// <summary>The fields for which it has no column, except those that an earlier file lists. Null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<string>? UnfilledFields { get; init; }
 }

@@ -87,13 +87,8 @@ internal static class ImportRoutes
             json.WriteNumber("importedRows", import.State == ImportState.Failed ? 0 : import.Files.Sum(f => f.Rows));
             json.WriteNumber("totalRows", import.Files.Sum(f => f.Rows));
             json.WriteNumber("fileSize", import.Files.Sum(f => f.Bytes));
-            if (ImportHandler.SkippedColumnsOf(import.Files) is [_, ..] skipped)
-            {
-                json.WriteStartArray("skippedColumns");
-                skipped.ForEach(json.WriteStringValue);
-                json.WriteEndArray();
-            }
-
+            WriteNames(json, "skippedColumns", ImportHandler.SkippedColumnsOf(import.Files));
+            WriteNames(json, "unfilledFields", ImportHandler.UnfilledFieldsOf(import.Files));
             json.WriteStartArray("details");
             foreach (var file in import.Files)
             {
@@ -141,6 +136,16 @@ internal static class ImportRoutes
 
             json.WriteEndArray();
         });
+    }
+
+    private static void WriteNames(Utf8JsonWriter json, string member, List<string> names)
+    {
+        if (names.Count > 0)
+        {
+            json.WriteStartArray(member);
+            names.ForEach(json.WriteStringValue);
+            json.WriteEndArray();
+        }
     }
 
     private static void WriteState(Utf8JsonWriter json, ImportRecord import, int progress)
