@@ -67,7 +67,7 @@ internal abstract class ParquetNode
             return (repeated as GroupNode)?.Fields switch
             {
                 [var key, var value] when logical is MapLogicalType =>
-                    new Map(new Repeated(new Struct([("key", Field(key, group, inner)), ("value", Field(value, group, inner))]), inner)),
+                    new Map(new Repeated(Field(key, group, inner), inner), new Repeated(Field(value, group, inner), inner)),
                 // The standard list wraps each element in a group. In the lists of older writers, the repeated node is the element.
                 [{ Repetition: not Repetition.Repeated } element] when repeated.Name != "array" && repeated.Name != $"{node.Name}_tuple" =>
                     new Repeated(Field(element, group, inner), inner),
@@ -105,7 +105,7 @@ internal abstract class ParquetNode
     {
         public override string TypeName => $"list<{Inner.TypeName}>";
 
-        public override FileValue Read()
+        public override Sequence Read()
         {
             if (SkipIfAbsent(levels.Definition))
             {
@@ -137,12 +137,26 @@ internal abstract class ParquetNode
         public override FileValue Read() => new Members(Array.ConvertAll(members, m => (m.Name, m.Node.Read())), IsStruct: true);
     }
 
-    private sealed class Map(Repeated entries) : Wrapper(entries)
+    /// <summary>Its keys and its values are two lists of the same length.</summary>
+    private sealed class Map(Repeated keys, Repeated values) : ParquetNode
     {
-        public override string TypeName => "map" + ((Repeated)Inner).Inner.TypeName["struct".Length..];
+        public override string TypeName => $"map<{Shorten($"key: {keys.Inner.TypeName}, value: {values.Inner.TypeName}")}>";
 
-        public override FileValue Read() =>
-            new Members([.. ((Sequence)Inner.Read()!).Items.Cast<Members>().Select(e => (NameOf(e.Items[0].Value), e.Items[1].Value))]);
+        protected override ParquetLeaf[] Leaves { get; } = [.. keys.Leaves, .. values.Leaves];
+
+        public override FileValue Read()
+        {
+            var names = keys.Read();
+            var items = values.Read();
+            if (names.Count != items.Count)
+            {
+                throw new FormatException($"the file is corrupt: a map has {names.Count} keys and {items.Count} values");
+            }
+
+            return names is Elements
+                ? new Members([.. names.Items.Select(NameOf).Zip(items.Items)])
+                : new NumberMap(names, items);
+        }
 
         private static string NameOf(FileValue? key) => key switch
         {

@@ -46,6 +46,8 @@ internal static class ParquetTypes
         return reader switch
         {
             ColumnReader<bool> r => Leaf(r, static v => new Flag(v)),
+            ColumnReader<int> r when logical is IntLogicalType { IsSigned: false, BitWidth: 32 } => new ParquetLeaf<int>(
+                r, group, name, v => integers(v), static v => new Packed<uint>(MemoryMarshal.Cast<int, uint>(v).ToArray())),
             ColumnReader<int> r => Leaf(r, v => integers(v), static v => new Packed<int>(v)),
             ColumnReader<long> r => Leaf(r, integers, static v => new Packed<long>(v)),
             ColumnReader<float> r => Leaf(r, static v => new Real(v), static v => new Packed<float>(v)),

@@ -68,15 +68,28 @@ internal abstract record FileValue
 
     /// <summary>A struct, a map or a JSON object.</summary>
     /// <param name="IsStruct">All rows have the same members, so a null also stands for a member that the row does not have.</param>
-    public sealed record Members(IReadOnlyList<(string Name, FileValue? Value)> Items, bool IsStruct = false) : FileValue;
+    public record Members(IReadOnlyList<(string Name, FileValue? Value)> Items, bool IsStruct = false) : FileValue
+    {
+        public virtual IReadOnlyList<(string Name, FileValue? Value)> Items { get; } = Items;
+    }
+
+    /// <summary>A map with numbers as its keys. It avoids a string and an object per element of a sparse vector.</summary>
+    public sealed record NumberMap(Sequence Keys, Sequence Values) : Members([])
+    {
+        public override IReadOnlyList<(string Name, FileValue? Value)> Items => [.. Keys.Items.Select(Show).Zip(Values.Items)];
+    }
 
     public abstract record Sequence : FileValue
     {
+        public abstract int Count { get; }
+
         public abstract IEnumerable<FileValue?> Items { get; }
     }
 
     public sealed record Elements(IReadOnlyList<FileValue?> Values) : Sequence
     {
+        public override int Count => Values.Count;
+
         public override IEnumerable<FileValue?> Items => Values;
     }
 
@@ -84,6 +97,8 @@ internal abstract record FileValue
     public sealed record Packed<T>(T[] Values) : Sequence
         where T : unmanaged, INumber<T>
     {
+        public override int Count => Values.Length;
+
         public override IEnumerable<FileValue?> Items => Values.Select<T, FileValue>(
             static v => v is float or double ? new Real(double.CreateTruncating(v)) : new Integer(long.CreateTruncating(v)));
     }

@@ -1,6 +1,8 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Import.Literals;
 using MiniMilvus.Import.Rows;
 using static MiniMilvus.Import.Values.FileValue;
@@ -22,6 +24,9 @@ internal static class VectorValues
             case Json json:
                 AddJson(column, json.Value);
                 break;
+            case NumberMap map when type == DataType.SparseFloatVector && TryEncode(map) is { } sparse:
+                column.AddVector(sparse);
+                break;
             case Members members when type == DataType.SparseFloatVector:
                 // A struct with a member per index has nulls for the indices of other rows.
                 var present = members.Items.Where(m => m.Value is not null || m.Name is "indices" or "values");
@@ -42,6 +47,54 @@ internal static class VectorValues
     {
         var reader = JsonText.Begin(json.Span);
         column.Add(ref reader, json);
+    }
+
+    /// <summary>Returns null for any irregular map. The general conversion then accepts it, or says what is wrong.</summary>
+    private static byte[]? TryEncode(NumberMap map) => map.Keys switch
+    {
+        Packed<uint> keys => TryEncode(keys.Values, map.Values),
+        Packed<int> keys => TryEncode(keys.Values, map.Values),
+        Packed<long> keys => TryEncode(keys.Values, map.Values),
+        _ => null,
+    };
+
+    private static byte[]? TryEncode<T>(T[] indices, Sequence numbers)
+        where T : unmanaged, INumber<T>
+    {
+        var values = numbers switch
+        {
+            Packed<float> floats => floats.Values,
+            Packed<double> doubles => Array.ConvertAll(doubles.Values, static v => (float)v),
+            _ => null,
+        };
+        if (values is null)
+        {
+            return null;
+        }
+
+        var bytes = new byte[indices.Length * Unsafe.SizeOf<SparseElement>()];
+        var elements = MemoryMarshal.Cast<byte, SparseElement>(bytes.AsSpan());
+        var isAscending = true;
+        for (var i = 0; i < indices.Length; i++)
+        {
+            var index = long.CreateTruncating(indices[i]);
+            if (index is < 0 or > uint.MaxValue || !float.IsFinite(values[i]))
+            {
+                return null;
+            }
+
+            elements[i] = new SparseElement((uint)index, values[i]);
+            isAscending &= i == 0 || indices[i - 1] < indices[i];
+        }
+
+        if (isAscending)
+        {
+            return bytes;
+        }
+
+        var sorted = (T[])indices.Clone();
+        sorted.AsSpan().Sort(elements);
+        return sorted.Distinct().Count() == sorted.Length ? bytes : null;
     }
 
     private static byte[] Encode(DataType type, int dim, Sequence sequence) => sequence switch
