@@ -31,7 +31,7 @@ internal sealed class ChunkBuilder(ImportFields fields)
         {
             switch (target)
             {
-                case ImportFields.Empty when value is not (null or Json { Value.Span: [(byte)'n', ..] }):
+                case ImportFields.Empty when value is not (null or Json { IsNull: true }):
                     throw ImportFields.NotEmpty(column, value);
                 case ImportFields.Empty or ImportFields.Skip:
                     break;

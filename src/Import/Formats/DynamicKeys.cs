@@ -31,15 +31,14 @@ internal sealed class DynamicKeys(ImmutableArray<FolderColumn> folders)
 
     public void AddAll(FileValue? value)
     {
-        if (value is Json { Value.Span: [(byte)'"' or (byte)'n', ..] } scalar)
+        if (value is Json { Value.Span: [(byte)'"', ..] } quoted && JsonValues.Decode(quoted) is Text text)
         {
-            var decoded = JsonValues.Decode(scalar);
-            value = decoded is Text text ? JsonValues.TryParse(text.Value) ?? decoded : decoded;
+            value = JsonValues.TryParse(text.Value) ?? quoted;
         }
 
         switch (value)
         {
-            case null or Json { Value.Span: [(byte)'n', ..] }:
+            case null or Json { IsNull: true }:
                 break;
             case Json { Value.Span: [(byte)'{', ..] } json:
                 _document = json;

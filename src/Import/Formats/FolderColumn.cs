@@ -15,6 +15,8 @@ namespace MiniMilvus.Import.Formats;
 /// </summary>
 internal sealed class FolderColumn
 {
+    private const string HiveNull = "__HIVE_DEFAULT_PARTITION__";
+
     private FieldData? _stored;
 
     private FolderColumn(string folder)
@@ -22,8 +24,7 @@ internal sealed class FolderColumn
         var parts = folder.Split('=', 2);
         Folder = Shorten(folder);
         Name = Uri.UnescapeDataString(parts[0]);
-        // Older versions of DuckDB write NULL.
-        Value = parts[1] is "__HIVE_DEFAULT_PARTITION__" or "NULL" ? null : new Text(Uri.UnescapeDataString(parts[1]));
+        Value = parts[1] == HiveNull ? null : new Text(Uri.UnescapeDataString(parts[1]));
     }
 
     /// <summary>For error messages.</summary>
@@ -31,7 +32,7 @@ internal sealed class FolderColumn
 
     public string Name { get; }
 
-    public Text? Value { get; }
+    public Text? Value { get; private set; }
 
     /// <summary>A field index or <see cref="ImportFields.DynamicKey"/>.</summary>
     public int Target { get; private set; }
@@ -40,7 +41,7 @@ internal sealed class FolderColumn
     public TextNumbers Numbers { get; } = new('.');
 
     /// <summary>The columns in the folders of the paths, except skipped ones. Throws <see cref="FormatException"/>.</summary>
-    public static ImmutableArray<FolderColumn> Of(ImmutableArray<string> paths, ImportFields fields)
+    public static ImmutableArray<FolderColumn> Of(ImmutableArray<string> paths, ImportFields fields, string nullKey)
     {
         var columns = new List<FolderColumn>();
         var folders = paths.SelectMany(path => path.Split('/')[..^1]).Where(folder => folder.IndexOf('=', StringComparison.Ordinal) > 0);
@@ -49,6 +50,7 @@ internal sealed class FolderColumn
             try
             {
                 column.Match(fields, columns);
+                column.ResolveNull(fields, nullKey);
             }
             catch (FormatException e)
             {
@@ -123,6 +125,25 @@ internal sealed class FolderColumn
         if (earlier.Find(other => other.Name == Name || (Target >= 0 && other.Target == Target)) is { } twin)
         {
             throw new FormatException($"expected one value for '{Shorten(Name)}', but the path also has '{twin.Folder}'; rename one");
+        }
+    }
+
+    /// <summary>Older versions of DuckDB write a null as NULL. Newer ones, Spark and pandas write that for the string.</summary>
+    private void ResolveNull(ImportFields fields, string nullKey)
+    {
+        if (Value?.Value != "NULL" || Target == ImportFields.Skip)
+        {
+            return;
+        }
+
+        if (nullKey == "NULL" || (Target >= 0 && fields[Target].DataType != DataType.VarChar))
+        {
+            Value = null;
+        }
+        else if (nullKey.Length == 0)
+        {
+            throw new FormatException(
+                $"NULL is ambiguous; set the option 'nullkey' to 'NULL' if it is a null, or to '{HiveNull}' if it is a string");
         }
     }
 

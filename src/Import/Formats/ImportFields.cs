@@ -51,7 +51,7 @@ internal sealed partial class ImportFields
         _byAnyCase = _fields.Index().Where(f => !IsGenerated(f.Item))
             .ToLookup(f => f.Item.Name, f => f.Index, StringComparer.OrdinalIgnoreCase);
         Unfilled = [.. _fields.Where(f => IsExpected(f) && !f.IsPrimaryKey).Select(f => f.Name)];
-        Folders = FolderColumn.Of(paths, this);
+        Folders = FolderColumn.Of(paths, this, options.NullKey);
     }
 
     public ImmutableArray<FolderColumn> Folders { get; }
@@ -83,14 +83,15 @@ internal sealed partial class ImportFields
     /// match takes precedence over one in another letter case. Throws <see cref="FormatException"/> if the assignment is ambiguous, or if a
     /// column would be lost.
     /// </summary>
-    public int[] Match(IReadOnlyList<string> names, bool ignoresCase = true)
+    /// <param name="isLiteral">Every name is a valid dynamic key, even if it resembles a field or the index of pandas.</param>
+    public int[] Match(IReadOnlyList<string> names, bool isLiteral = false)
     {
-        int[] exact = [.. names.Select(MatchExactly)];
+        int[] exact = [.. names.Select(name => MatchExactly(name, isLiteral))];
         var matches = (int[])exact.Clone();
         var columnOf = new string?[_fields.Length];
         for (var i = 0; i < matches.Length; i++)
         {
-            if (matches[i] == DynamicKey && ignoresCase && _byAnyCase.Contains(names[i]))
+            if (matches[i] == DynamicKey && !isLiteral && _byAnyCase.Contains(names[i]))
             {
                 matches[i] = _byAnyCase[names[i]].Where(f => !exact.Contains(f)).ToList() switch
                 {
@@ -140,7 +141,7 @@ internal sealed partial class ImportFields
 
     private static bool IsExpected(FieldSchema field) => !field.IsDynamic && !IsGenerated(field) && field.Name != Partition;
 
-    private int MatchExactly(string name)
+    private int MatchExactly(string name, bool isLiteral)
     {
         // The option is split at commas, which a name can also contain.
         var isNamed = !_skipColumns.IsEmpty && name.Split(',', StringSplitOptions.TrimEntries).All(_skipColumns.Contains);
@@ -149,13 +150,13 @@ internal sealed partial class ImportFields
             return field;
         }
 
-        if (isNamed || PandasIndex().IsMatch(name))
+        if (isNamed || (!isLiteral && PandasIndex().IsMatch(name)))
         {
             ListAsSkipped(FileValue.Shorten(name));
             return Skip;
         }
 
-        return name == Partition || CsvHeader.IsUnnamed(name) ? Empty : DynamicKey;
+        return name == Partition || (!isLiteral && CsvHeader.IsUnnamed(name)) ? Empty : DynamicKey;
     }
 
     private void ListAsSkipped(string name)

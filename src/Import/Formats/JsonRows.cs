@@ -96,7 +96,7 @@ internal sealed class JsonRows : IRowSource
             var members = (value as FileValue.Members)?.Items
                 ?? throw new FormatException($"expected an object, found {FileValue.Show(value)}");
             // With a dynamic field, a key in another letter case is a valid key of its own.
-            var matches = _fields.Match([.. members.Select(m => m.Name)], ignoresCase: !_fields.HasDynamicField);
+            var matches = _fields.Match([.. members.Select(m => m.Name)], isLiteral: _fields.HasDynamicField);
             for (var i = 0; i < matches.Length; i++)
             {
                 key = members[i].Name;
@@ -216,6 +216,12 @@ internal sealed class JsonRows : IRowSource
         var reader = new Utf8JsonReader(_buffer.AsSpan(_start, _end - _start), isFinalBlock: false, _wrapper!.Value);
         while (_place != Place.End && reader.Read())
         {
+            var isMember = reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 };
+            if (isMember && TextFile.Decode(reader.ValueSpan) is { } name && _fields.Contains(name))
+            {
+                throw new JsonException($"the field '{name}' follows the array '{WrappedBy}'; if they are one row, put it into an array");
+            }
+
             _place = reader.CurrentDepth == 0 ? Place.End : _place;
         }
 

@@ -60,7 +60,7 @@ internal abstract class ParquetNode
             throw new FormatException($"column '{Shorten(node.Path.ToDotString())}': expected 1 to {DepthMax} levels of non-empty groups");
         }
 
-        var logical = ParquetTypes.LogicalTypeOf(node);
+        var logical = ParquetTypes.LogicalTypeOf(node, out _);
         if (logical is ListLogicalType or MapLogicalType && fields is [{ Repetition: Repetition.Repeated } repeated])
         {
             var inner = levels.Below(repeated);

@@ -21,15 +21,18 @@ internal static class ParquetTypes
     private const int DecimalBytesMax = 32;
     private const int DecimalScaleMax = 76;
 
-    /// <summary>Null where the library has no class: for geometry and geography on a leaf, and for variant on a group.</summary>
-    public static LogicalType? LogicalTypeOf(Node node)
+    /// <summary>Null where the library has no class: for geometry, geography, variant and types that are newer than it.</summary>
+    /// <param name="isGeometry">The library tells these types apart only in its error message.</param>
+    public static LogicalType? LogicalTypeOf(Node node, out bool isGeometry)
     {
         try
         {
+            isGeometry = false;
             return node.LogicalType;
         }
         catch (Exception e) when (e is NotSupportedException or ArgumentOutOfRangeException)
         {
+            isGeometry = e.Message.Contains("type Geo", StringComparison.Ordinal);
             return null;
         }
     }
@@ -39,10 +42,10 @@ internal static class ParquetTypes
     public static ParquetLeaf OpenLeaf(ColumnReader reader, ParquetRowGroup group)
     {
         var column = reader.ColumnDescriptor;
-        var (logical, length) = (LogicalTypeOf(column.SchemaNode), column.TypeLength);
+        var (logical, length) = (LogicalTypeOf(column.SchemaNode, out var isGeometry), column.TypeLength);
         var isPlain = logical is NoneLogicalType or IntLogicalType { IsSigned: true } or IntLogicalType { BitWidth: < 32 };
-        var name = NameOf(logical, reader.Type, length);
-        var (integers, bytes) = (IntegerDecoder(logical), BytesDecoder(logical));
+        var name = isGeometry ? "geometry" : NameOf(logical, reader.Type, length);
+        var (integers, bytes) = (IntegerDecoder(logical), BytesDecoder(logical, isGeometry));
         return reader switch
         {
             ColumnReader<bool> r => Leaf(r, static v => new Flag(v)),
@@ -85,9 +88,9 @@ internal static class ParquetTypes
         _ => static _ => throw Unsupported(),
     };
 
-    private static Func<byte[], FileValue> BytesDecoder(LogicalType? logical) => logical switch
+    private static Func<byte[], FileValue> BytesDecoder(LogicalType? logical, bool isGeometry) => logical switch
     {
-        null or NoneLogicalType => static v => new Bytes(v),
+        _ when isGeometry || logical is NoneLogicalType => static v => new Bytes(v),
         StringLogicalType or EnumLogicalType => static v => new Text(TextFile.Decode(v)),
         JsonLogicalType => static v => new Text(TextFile.Decode(v), IsJson: true),
         UuidLogicalType => static v => new Formatted(new Guid(v, bigEndian: true).ToString()),
@@ -118,7 +121,7 @@ internal static class ParquetTypes
 
     private static string NameOf(LogicalType? logical, PhysicalType physical, int length) => (logical switch
     {
-        null => "geometry",
+        null => "unknown",
         NoneLogicalType when physical == PhysicalType.ByteArray => "binary",
         NoneLogicalType when physical == PhysicalType.FixedLenByteArray => $"binary({length})",
         NoneLogicalType when physical == PhysicalType.Int96 => "timestamp(int96)",

@@ -118,7 +118,8 @@ internal static partial class RowSources
 
     private static MiniMilvusException? AsInvalid(Exception error) => error switch
     {
-        FormatException or CsvFormatException => MiniMilvusException.Invalid(error.Message),
+        CsvFormatException => MiniMilvusException.Invalid($"{error.Message.TrimEnd('.')}; {QuotingCheck.Remedy}"),
+        FormatException => MiniMilvusException.Invalid(error.Message),
         DecoderFallbackException => MiniMilvusException.Invalid($"expected text in the encoding of its byte-order mark: {error.Message}"),
         _ => null,
     };

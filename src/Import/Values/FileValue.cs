@@ -64,7 +64,10 @@ internal abstract record FileValue
     }
 
     /// <summary>One well-formed JSON value that has not been decoded yet.</summary>
-    public sealed record Json(ReadOnlyMemory<byte> Value) : FileValue;
+    public sealed record Json(ReadOnlyMemory<byte> Value) : FileValue
+    {
+        public bool IsNull => Value.Span[0] == 'n';
+    }
 
     /// <summary>A struct, a map or a JSON object.</summary>
     /// <param name="IsStruct">All rows have the same members, so a null also stands for a member that the row does not have.</param>

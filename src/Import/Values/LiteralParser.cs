@@ -111,7 +111,9 @@ internal sealed partial class LiteralParser
         ['0', >= '0' and <= '9', ..] => throw Unexpected("a number without thousands separators or leading zeros", word.Length),
         _ when JsonNumber().IsMatch(word) => new Number(word),
         _ when double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var real) => new Real(real),
-        _ => throw Unexpected("a number or a quoted string", word.Length),
+        // DuckDB writes the string '12' as 12, so a document with unquoted strings has lost its types.
+        _ => throw new FormatException($"{Unexpected("a number or a quoted string", word.Length).Message}; "
+            + "DuckDB does not quote the strings of a struct unless the column is cast to JSON"),
     };
 
     private string Quoted()

@@ -21,6 +21,9 @@ internal static class VectorValues
         var type = column.Field.DataType;
         switch (value)
         {
+            case Json json when type == DataType.SparseFloatVector && json.Value.Span is [(byte)'{', ..] text && text.IndexOf("null"u8) > 0:
+                Add(column, JsonValues.Decode(json)!);
+                break;
             case Json json:
                 AddJson(column, json.Value);
                 break;
@@ -29,7 +32,7 @@ internal static class VectorValues
                 break;
             case Members members when type == DataType.SparseFloatVector:
                 // A struct with a member per index has nulls for the indices of other rows.
-                var present = members.Items.Where(m => m.Value is not null || m.Name is "indices" or "values");
+                var present = members.Items.Where(m => m.Value is not (null or Json { IsNull: true }) || m.Name is "indices" or "values");
                 AddJson(column, JsonValues.Encode(new Members([.. present])));
                 break;
             case Bytes raw:

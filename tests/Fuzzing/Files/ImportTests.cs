@@ -20,7 +20,7 @@ public sealed class ImportTests
 
     private const string WrappedJson = """
         {"rows": [{"id": "1", "vector": "[1, 2]", "half": "ADwAOA==", "sparse": {"1": 0.5}, "parts": [{"page": 7, "v": [1, 2]}], "x": [{}]},
-            {"id": 2.0, "vector": [1, 2], "sparse": {"indices": [1], "values": [2]}, "$meta": "{\"a\": 1}", "info": "[1]"}], "count": [2]}
+            {"id": 2.0, "vector": [1, 2], "sparse": {"indices": [1], "values": [2]}, "$meta": "{\"a\": 1}", "info": "[1]"}], "total": [2]}
         """;
 
     [Fact]

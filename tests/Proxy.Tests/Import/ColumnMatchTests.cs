@@ -57,7 +57,20 @@ public sealed class ColumnMatchTests
     public async Task Index_of_pandas_is_skipped(string format)
     {
         Assert.Equal(["id=1"], await new ImportReader("id:Int64").ReadAsync(Files(format, "__index_level_0__")));
-        Assert.Equal(["id=1"], await new ImportReader("id:Int64 $meta").ReadAsync(Files(format, "__index_level_0__")));
+
+        // An export in JSON has the dynamic keys among the fields, whatever their names.
+        Assert.Equal(
+            [format == "json" ? "id=1 $meta={\"__index_level_0__\":\"x\"}" : "id=1"],
+            await new ImportReader("id:Int64 $meta").ReadAsync(Files(format, "__index_level_0__")));
+    }
+
+    [Theory]
+    [InlineData("NULL", "id=1")]
+    [InlineData("__HIVE_DEFAULT_PARTITION__", "id=1 tenant='NULL'")]
+    public async Task Option_says_whether_a_folder_named_null_is_a_string(string nullKey, string row)
+    {
+        var reader = new ImportReader("id:Int64 tenant:VarChar?", KeyValuePair.Create("nullkey", nullKey));
+        Assert.Equal([row], await reader.ReadAsync("tenant=NULL/a.csv", "id\n1"));
     }
 
     [Theory]
@@ -66,7 +79,7 @@ public sealed class ColumnMatchTests
     [InlineData("a.csv", "id,$partition,a,b\n1,,,\"\"", "", "id=1 $meta={\"b\":\"\"}")]
     [InlineData("a.json", """{"id": 1, "$partition": null, "a": null}""", "", "id=1 $meta={\"a\":null}")]
     [InlineData("out/Tenant=a%2Fb+%C3%BC%3D/n=-7/a=1.csv", "id\n1", "", "id=1 tenant='a/b+ü=' n=-7")]
-    [InlineData("tenant=__HIVE_DEFAULT_PARTITION__/n=NULL/x=NULL/a.csv", "id\n1", "", "id=1")]
+    [InlineData("tenant=__HIVE_DEFAULT_PARTITION__/n=NULL/x=__HIVE_DEFAULT_PARTITION__/a.csv", "id\n1", "", "id=1")]
     [InlineData("tenant=/a%20b=07/a.json", """{"id": 1, "$meta": {"c": 1}}""", "", "id=1 tenant='' $meta={\"c\":1,\"a b\":\"07\"}")]
     [InlineData("n=07/x=2/a.json", """{"id": 1, "n": 7, "x": 2.0} {"id": 2}""", "",
         "id=1 n=7 $meta={\"x\":2.0}", "id=2 n=7 $meta={\"x\":\"2\"}")]
@@ -83,6 +96,7 @@ public sealed class ColumnMatchTests
     [InlineData("tenant=a/a.csv", "id,tenant\n1,a\n2,b", "row 2, 'tenant': expected the value of the folder 'tenant=a', found 'b'")]
     [InlineData("tenant=a/a.csv", "id,tenant\n1,", "expected the value of the folder 'tenant=a', found null")]
     [InlineData("x=1/a.json", """{"id": 1, "$meta": {"x": 2}}""", "expected the value of the folder 'x=1', found 2")]
+    [InlineData("tenant=NULL/a.csv", "id\n1", "folder 'tenant=NULL': NULL is ambiguous; set the option 'nullkey'")]
     [InlineData("n=300/a.csv", "id\n1", "folder 'n=300': expected a value of type Int8")]
     [InlineData("n=1/N=2/a.csv", "id\n1", "folder 'N=2': expected one value for 'N'")]
     [InlineData("id=NULL/a.csv", "n\n1", "folder 'id=NULL': expected a value of type Int64, found null")]

@@ -16,6 +16,7 @@ public sealed class JsonRowsTests
     [InlineData("id:Int64", """{"rows": [{"id": 1}], "more": [{"id": 2}]} """, "id=1")]
     [InlineData("v:FloatVector f:Double", """{"v": "[1, 2]", "f": "1.50"}""", "v=[1,2] f=1.5")]
     [InlineData("j:Json", """[{"j": "{\"a\": 1}"}, {"j": "text"}]""", """j={"a":1}""", "j=\"text\"")]
+    [InlineData("s:SparseFloatVector", """{"s": {"1": 0.5, "7": null}}""", "s=[1:0.5]")]
     [InlineData("j:Json", """{"j": "null"}""", "j=null")]
     [InlineData("a:Array/Int64", """{"a": {"Data": {"LongData": {"data": [1, 2]}}}}""", "a=[1,2]")]
     public async Task Rows_are_read(string fields, string text, params string[] rows) =>
@@ -24,6 +25,7 @@ public sealed class JsonRowsTests
     [Theory]
     [InlineData("""{"rows": [{"id": 1}]} {"rows": [{"id": 2}]}""", "expected nothing after the array of rows")]
     [InlineData("""{"rows": [{"id": 1}]""", "unexpected end of file inside")]
+    [InlineData("""{"rows": [], "id": 1}""", "the field 'id' follows the array 'rows'")]
     [InlineData("{", "unexpected end of file inside")]
     [InlineData("""{"id": {"0": 1, "1": 2}}""", "orient='records'")]
     [InlineData("""{"columns": ["id"], "data": [[1]]}""", "orient='records'")]

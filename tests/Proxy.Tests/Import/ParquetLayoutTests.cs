@@ -80,6 +80,46 @@ public sealed class ParquetLayoutTests
         Assert.Equal(["$meta={\"k\":4}", ""], await new ImportReader("id:Int64? $meta").ReadAsync(("a.parquet", file)));
     }
 
+    [Fact]
+    public async Task Page_without_entries_does_not_end_its_column()
+    {
+        using var settings = new WriterPropertiesBuilder().DisableDictionary().DisableStatistics().DataPagesize(1).WriteBatchSize(1);
+        var column = new Column<int>("c").CreateSchemaNode();
+        var file = Save(column, writer => ((ColumnWriter<int>)writer).WriteBatch([7, 8, 9]), settings);
+
+        // The library writes no such page. In Thrift, the first page's count goes from 1 to 0, and the footer's counts from 3 to 2.
+        var text = System.Text.Encoding.Latin1.GetString(file).Replace("\u0016\u0006", "\u0016\u0004", StringComparison.Ordinal);
+        file = System.Text.Encoding.Latin1.GetBytes(text);
+        file[file.AsSpan().IndexOf<byte>([0x2C, 0x15, 0x02]) + 2] = 0;
+
+        Assert.Equal(["c=8", "c=9"], await new ImportReader("c:Int32").ReadAsync(("a.parquet", file)));
+    }
+
+    [Theory]
+    [InlineData(new[] { 1, 5 }, "c=[1:1,5:2]")]
+    [InlineData(new[] { 5, 1 }, "c=[1:2,5:1]")]
+    [InlineData(new[] { 5, 5 }, null)]
+    [InlineData(new[] { -1, 5 }, null)]
+    public async Task Map_of_numbers_is_a_sparse_vector_if_its_keys_are_distinct_indices(int[] keys, string? expected)
+    {
+        Node[] parts = [new Column<int>("key").CreateSchemaNode(), new Column<float>("value").CreateSchemaNode()];
+        var map = new GroupNode("c", Repetition.Required, [new GroupNode("key_value", Repetition.Repeated, parts)], LogicalType.Map());
+        var file = Save(map, writer =>
+        {
+            (writer as ColumnWriter<int>)?.WriteBatch(2, [1, 1], [0, 1], keys);
+            (writer as ColumnWriter<float>)?.WriteBatch(2, [1, 1], [0, 1], [1f, 2f]);
+        });
+        var read = new ImportReader("c:SparseFloatVector").ReadAsync(("a.parquet", file));
+        if (expected is null)
+        {
+            await Assert.ThrowsAsync<MiniMilvusException>(() => read);
+        }
+        else
+        {
+            Assert.Equal([expected], await read);
+        }
+    }
+
     internal static byte[] Save<T>(Column<T> column, params T?[] values) => Save(column.CreateSchemaNode(), writer =>
     {
         using var logical = writer.LogicalWriter<T>();
@@ -98,16 +138,19 @@ public sealed class ParquetLayoutTests
         return file;
     }
 
-    private static byte[] Save(Node column, Action<ColumnWriter> write)
+    private static byte[] Save(Node column, Action<ColumnWriter> write, WriterPropertiesBuilder? settings = null)
     {
         using var file = new MemoryStream();
-        using var properties = WriterProperties.GetDefaultWriterProperties();
+        using var properties = settings?.Build() ?? WriterProperties.GetDefaultWriterProperties();
         using var output = new ParquetSharp.IO.ManagedOutputStream(file, leaveOpen: true);
         using var writer = new ParquetFileWriter(output, new GroupNode("schema", Repetition.Required, [column]), properties);
         using (var group = writer.AppendRowGroup())
-        using (var values = group.NextColumn())
         {
-            write(values);
+            for (var leaf = 0; leaf < writer.Schema.NumColumns; leaf++)
+            {
+                using var values = group.NextColumn();
+                write(values);
+            }
         }
 
         writer.Close();

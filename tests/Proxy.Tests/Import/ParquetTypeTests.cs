@@ -114,6 +114,15 @@ public sealed class ParquetTypeTests
             "bson", "bson");
 
     [Fact]
+    public Task Type_that_is_newer_than_the_library_is_rejected()
+    {
+        // In the footer's Thrift, the logical type changes from number 13 to the unassigned number 9.
+        var file = ParquetLayoutTests.Save(new ParquetSharp.Column<byte[]>("c", ParquetSharp.LogicalType.Bson()), "12"u8.ToArray());
+        file[file.AsSpan().LastIndexOf<byte>([0x4C, 0xDC, 0, 0]) + 1] = 0x9C;
+        return CheckAsync(file, "c", "unknown");
+    }
+
+    [Fact]
     public Task Enum_is_a_string() => CheckAsync(ParquetLayoutTests.SaveEnum("red"), "enum", "enum", "VarChar='red'");
 
     [Fact]
