@@ -6,6 +6,7 @@ using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Import.Formats;
 using VectorType = MiniMilvus.Core.Schema.DataType;
 
 namespace MiniMilvus.Host.Cli.Export;
@@ -19,7 +20,7 @@ internal static class ArrowRows
     public static RecordBatch Of(Event rows, Schema schema)
     {
         var count = (int)rows.RowCount;
-        var columns = schema.FieldsList.Select(field => field.Name == ArrowSchema.Partition
+        var columns = schema.FieldsList.Select(field => field.Name == ImportFields.Partition
             ? Strings(Enumerable.Repeat(rows.Partition, count))
             : Column(field.DataType, rows.Fields.First(column => column.FieldName == field.Name)));
         return new RecordBatch(schema, [.. columns.Select(ArrowArrayFactory.BuildArray)], count);

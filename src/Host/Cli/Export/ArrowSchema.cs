@@ -2,15 +2,13 @@ using Apache.Arrow;
 using Apache.Arrow.Types;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Import.Formats;
 
 namespace MiniMilvus.Host.Cli.Export;
 
 /// <summary>The column types of an export, in both formats (the table in docs/export.md).</summary>
 internal static class ArrowSchema
 {
-    /// <summary>The column with the name of each row's partition.</summary>
-    public const string Partition = "$partition";
-
     public const string Dynamic = Core.Schema.CollectionSchema.DynamicFieldName;
 
     /// <summary>Parquet stores a string column with this extension type as JSON.</summary>
@@ -21,7 +19,7 @@ internal static class ArrowSchema
         var fields = collection.Fields.Select(FieldOf).Concat(collection.StructArrayFields.Select(FieldOf)).ToList();
         if (hasPartitions)
         {
-            fields.Add(new Field(Partition, StringType.Default, nullable: false));
+            fields.Add(new Field(ImportFields.Partition, StringType.Default, nullable: false));
         }
 
         if (collection.EnableDynamicField)

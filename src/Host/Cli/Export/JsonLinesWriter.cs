@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using Apache.Arrow;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Import.Formats;
 using MiniMilvus.Import.Literals;
 using MiniMilvus.Import.Values;
 using NodaTime;
@@ -22,7 +23,7 @@ internal sealed class JsonLinesWriter : IRowWriter
     public JsonLinesWriter(Stream output, Schema schema)
     {
         _output = output;
-        _reservedKeys = [.. schema.FieldsList.Select(field => field.Name), ArrowSchema.Partition];
+        _reservedKeys = [.. schema.FieldsList.Select(field => field.Name), ImportFields.Partition];
         _json = new Utf8JsonWriter(_lines, JsonText.WriterOptions);
     }
 

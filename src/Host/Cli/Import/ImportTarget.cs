@@ -7,7 +7,6 @@ using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Host.Cli.Export;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy;
 using MiniMilvus.Proxy.Insert;
@@ -30,7 +29,7 @@ internal sealed class ImportTarget
         _described = described;
         _collection = RecordOf(described);
         FileSchema = described.Schema.Clone();
-        FileSchema.Fields.Add(new FieldSchema { Name = ArrowSchema.Partition, DataType = DataType.VarChar, Nullable = true });
+        FileSchema.Fields.Add(new FieldSchema { Name = ImportFields.Partition, DataType = DataType.VarChar, Nullable = true });
         foreach (var key in FileSchema.Fields.Where(field => field.AutoID))
         {
             key.AutoID = false;
@@ -49,7 +48,7 @@ internal sealed class ImportTarget
     /// <summary>The partition of each row, or "" if it names none.</summary>
     public static string[] PartitionsOf(RowChunk chunk)
     {
-        var column = chunk.Columns.FirstOrDefault(column => column.FieldName == ArrowSchema.Partition);
+        var column = chunk.Columns.FirstOrDefault(column => column.FieldName == ImportFields.Partition);
         var names = new Queue<string>(column?.Scalars.StringData?.Data ?? []);
         var valid = column is { ValidData.Count: > 0 } ? column.ValidData : Enumerable.Repeat(column is not null, chunk.Rows);
         return [.. valid.Select(isValid => isValid ? names.Dequeue() : "")];
@@ -98,7 +97,7 @@ internal sealed class ImportTarget
     };
 
     private static RepeatedField<FieldData> FieldsOf(RowChunk chunk) =>
-        [.. chunk.Columns.Where(column => column.FieldName != ArrowSchema.Partition)];
+        [.. chunk.Columns.Where(column => column.FieldName != ImportFields.Partition)];
 
     /// <summary>The validator reads only the schema and the properties.</summary>
     private static CollectionRecord RecordOf(DescribeCollectionResponse described)

@@ -4,7 +4,6 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Host.Cli.Export;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Maintenance.Backups;
 
@@ -47,7 +46,7 @@ internal sealed class ImportVerb(
         progress.Erase();
         await output.WriteLineAsync(FormattableString.Invariant($"imported {_written} rows into collection '{target.Name}'"));
         await ListAsync("skipped columns", _skipped);
-        await ListAsync("fields that a file did not fill", _unfilled.Except([ArrowSchema.Partition, target.Key.Name]));
+        await ListAsync("fields that a file did not fill", _unfilled);
     }
 
     private async Task CheckAsync(CancellationToken ct)
@@ -57,11 +56,15 @@ internal sealed class ImportVerb(
         {
             await NamingFileAsync(group, async () =>
             {
+                IReadOnlyList<string> unfilled = [];
                 await foreach (var (chunk, firstRow) in ReadAsync(group, ct))
                 {
                     Check(chunk, new RowPlace(group, firstRow), keys, ct);
+                    unfilled = chunk.Unfilled;
                     progress.Show($"checked {_checked:N0} rows, file {group + 1} of {groups.Count}");
                 }
+
+                _unfilled.UnionWith(unfilled);
             });
         }
 
