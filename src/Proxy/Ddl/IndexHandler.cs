@@ -21,26 +21,32 @@ internal sealed class IndexHandler(Catalog catalog, ProxyOptions options)
     public async ValueTask<Status> CreateAsync(string database, CreateIndexRequest request, CancellationToken ct)
     {
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
-        var parameters = request.ExtraParams.ToDictionary();
-        var field = request.FieldName;
-        if (collection.Schema.PartsOf(field).FirstOrDefault() is { } part)
-        {
-            throw MiniMilvusException.Invalid($"cannot create index on {field}, an array of structs: index a member, such as {part.Name}");
-        }
-
-        if (collection.Schema.Find(field) is null)
-        {
-            // A key of the dynamic field is indexed by its name.
-            var dynamic = collection.Schema.Fields.FirstOrDefault(f => f.IsDynamic)
-                ?? throw MiniMilvusException.Invalid(ErrorReason.FieldNotFound, $"cannot create index on non-exist field: {field}");
-            parameters = IndexParams.Of(parameters).Text(IndexParams.JsonPath) is null
-                ? parameters.SetItem(IndexParams.JsonPath, field)
-                : parameters;
-            field = dynamic.Name;
-        }
-
-        await catalog.ExecuteAsync(new CreateIndex(database, collection.Name, field, request.IndexName, parameters), ct);
+        var (field, parameters) = Resolve(collection.Schema, request);
+        await catalog.ExecuteAsync(new CreateIndex(database, collection.Name, field.Name, request.IndexName, parameters), ct);
         return StatusMapper.Success();
+    }
+
+    /// <summary>The field that holds the indexed values, and the parameters that lead to them.</summary>
+    public static (FieldSchema Field, ImmutableSortedDictionary<string, string> Parameters) Resolve(
+        CollectionSchema schema, CreateIndexRequest request)
+    {
+        var parameters = request.ExtraParams.ToDictionary();
+        var name = request.FieldName;
+        if (schema.PartsOf(name).FirstOrDefault() is { } part)
+        {
+            throw MiniMilvusException.Invalid($"cannot create index on {name}, an array of structs: index a member, such as {part.Name}");
+        }
+
+        if (schema.Find(name) is { } field)
+        {
+            return (field, parameters);
+        }
+
+        // A key of the dynamic field is indexed by its name.
+        var dynamic = schema.Fields.FirstOrDefault(f => f.IsDynamic)
+            ?? throw MiniMilvusException.Invalid(ErrorReason.FieldNotFound, $"cannot create index on non-exist field: {name}");
+        var hasPath = IndexParams.Of(parameters).Text(IndexParams.JsonPath) is not null;
+        return (dynamic, hasPath ? parameters : parameters.SetItem(IndexParams.JsonPath, name));
     }
 
     /// <summary>Of what may be changed nothing has an effect here: it is kept and described.</summary>

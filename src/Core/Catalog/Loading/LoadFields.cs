@@ -14,15 +14,19 @@ public static class LoadFields
     /// <exception cref="MiniMilvusException">NotFound: a vector field that is to be loaded has no index.</exception>
     public static void RequireIndexes(CollectionRecord collection, ImmutableArray<string> requested)
     {
-        var loaded = collection.Schema.VectorFields.Where(f => IsRequested(f, requested)).ToList();
-        var missing = (loaded.Count > 0 ? loaded : collection.Schema.VectorFields)
-            .Where(f => collection.Indexes.All(i => i.Field != f.Id)).Select(f => f.Name).ToList();
-        if (missing.Count > 0)
+        if (Unindexed(collection.Schema, collection.Indexes, requested) is { Count: > 0 } missing)
         {
             throw MiniMilvusException.NotFound(ErrorReason.IndexNotFound,
                 $"there is no vector index on field: [{string.Join(' ', missing)}], please create index firstly: "
                 + $"index not found[collection={collection.Name}]");
         }
+    }
+
+    /// <summary>The names of the vector fields that need an index before they can be loaded.</summary>
+    public static List<string> Unindexed(CollectionSchema schema, IReadOnlyList<IndexRecord> indexes, ImmutableArray<string> requested)
+    {
+        var loaded = schema.VectorFields.Where(f => IsRequested(f, requested)).ToList();
+        return [.. (loaded.Count > 0 ? loaded : schema.VectorFields).Where(f => indexes.All(i => i.Field != f.Id)).Select(f => f.Name)];
     }
 
     /// <summary>The value of <see cref="CollectionRecord.SkippedFields"/> after a load. Unknown names are ignored.</summary>

@@ -1,11 +1,11 @@
-using MiniMilvus.Core.Catalog;
+using System.Collections.Immutable;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
 
-namespace MiniMilvus.Coordinator.Ddl;
+namespace MiniMilvus.Core.Catalog;
 
-/// <summary>Validates the parameters of new JSON and NGRAM indexes. Stored indexes are not validated again.</summary>
-internal static class ScalarIndexRules
+/// <summary>Validates new indexes. Stored indexes are not validated again.</summary>
+public static class IndexRules
 {
     private const string CastType = "json_cast_type";
     private const string CastFunction = "json_cast_function";
@@ -13,6 +13,25 @@ internal static class ScalarIndexRules
     private static readonly string[] s_castTypes = ["BOOL", "DOUBLE", "VARCHAR", "ARRAY_BOOL", "ARRAY_DOUBLE", "ARRAY_VARCHAR", "JSON"];
     private static readonly string[] s_distinguishing = [CastType, CastFunction, "min_gram", "max_gram"];
 
+    /// <summary>The index that the parameters define, without an id. Throws Invalid if its type or metric does not fit the field.</summary>
+    public static IndexRecord Define(FieldSchema field, string name, ImmutableSortedDictionary<string, string> given)
+    {
+        var parameters = IndexParams.Of(given);
+        var type = parameters.Text("index_type")?.ToUpperInvariant() ?? IndexKind.Auto;
+        IndexKind.Of(field, type, parameters);
+        var metric = Metric(field, field.IsVector ? parameters.Text("metric_type") ?? "" : "");
+        return new IndexRecord
+        {
+            Id = 0,
+            Name = name,
+            Field = field.Id,
+            IndexType = type,
+            Metric = metric,
+            Params = given.SetItem("index_type", type).SetItem("metric_type", metric.Name()),
+        };
+    }
+
+    /// <summary>Validates the parameters of a JSON or NGRAM index.</summary>
     public static void Check(CollectionSchema schema, FieldSchema field, IndexRecord index)
     {
         var given = IndexParams.Of(index.Params);
@@ -45,6 +64,30 @@ internal static class ScalarIndexRules
         var (first, second) = (IndexParams.Of(a.Params), IndexParams.Of(b.Params));
         return s_distinguishing.All(key => string.Equals(first.Text(key), second.Text(key), StringComparison.OrdinalIgnoreCase));
     }
+
+    private static MetricType Metric(FieldSchema field, string text) => text.ToUpperInvariant() switch
+    {
+        "" or "BM25" when field.Function is not null => MetricType.BM25,
+        _ when field.Function is not null =>
+            throw IndexParams.Refused($"index metric type of BM25 function output field must be BM25, got {text}"),
+        "" or "IP" when field.Type == DataType.SparseFloatVector => MetricType.IP,
+        _ when field.Type == DataType.SparseFloatVector =>
+            throw IndexParams.Refused(
+                $"only IP is the supported metric type for sparse index, or BM25 for the output of a function, found {text}"),
+        "" when field.IsVectorList => MetricType.MaxSimCosine,
+        _ when field.IsVectorList => MetricTypes.Find(text) is { } known
+            && (known.OfVectors() is not null || known is MetricType.L2 or MetricType.IP or MetricType.Cosine)
+            ? known
+            : throw IndexParams.Refused($"vector array index does not support metric type: {text}"),
+        "" or "HAMMING" when field.Type == DataType.BinaryVector => MetricType.Hamming,
+        "JACCARD" when field.Type == DataType.BinaryVector => MetricType.Jaccard,
+        _ when field.Type == DataType.BinaryVector =>
+            throw IndexParams.Refused($"binary vector index does not support metric type: {text}"),
+        "" or "COSINE" => MetricType.Cosine,
+        "L2" => MetricType.L2,
+        "IP" => MetricType.IP,
+        _ => throw IndexParams.Refused($"float vector index does not support metric type: {text}"),
+    };
 
     private static void CheckNgram(FieldSchema field, IndexParams given, bool isJson, string? cast)
     {
