@@ -34,6 +34,7 @@ internal static class ProxyServices
         var writer = new ShardWriter(streaming, catalog, options, time);
         var optimisticWriter = new OptimisticWriter(streaming, writer, catalog, time);
         var keyReader = new KeyReader(retriever);
+        var catalogGuard = new CatalogGuard(given.Catalog, options, time);
         var guard = new KeyGuard(streaming, given.Catalog, timestamps, keyReader, rowRouter, given.Files, options, time);
         var matcher = new FilterMatcher(catalog, timestamps, retriever, keyReader, options);
         var (keys, locks) = (new KeyGenerator(coordinator, given.ReadDeploymentId), new RowLocks(options, time));
@@ -45,7 +46,7 @@ internal static class ProxyServices
         var counter = new RowCounter(catalog, timestamps, retriever);
         return new ProxyHandlers(
             new RpcGuard(given.Catalog, time, metrics, given.Loggers.CreateLogger<MilvusGrpcService>()),
-            new CatalogGuard(given.Catalog, options, time),
+            catalogGuard,
             new DatabaseRestrictions(given.Catalog),
             idempotency,
             (database, request, key, convert, mayRepeatIn) =>
@@ -72,7 +73,7 @@ internal static class ProxyServices
             new DeleteHandler(catalog, coordinator, matcher, rowRouter, writer, optimisticWriter, locks, metrics),
             new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.ReadClusterVersion, options),
             new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
-            new QueryHandler(catalog, timestamps, retriever, options),
+            new QueryHandler(catalog, catalogGuard, timestamps, retriever, options),
             new AnalyzerHandler(catalog),
             new FlushHandler(catalog, streaming, coordinator, time),
             new CompactionHandler(catalog, coordinator),

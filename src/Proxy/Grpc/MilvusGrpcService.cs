@@ -83,8 +83,9 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
             db => _handlers.HybridSearching.SearchAsync(db, request, ct), ct), FailedSearch);
 
     public override Task<QueryResults> Query(QueryRequest request, ServerCallContext context) =>
-        Run(context, ct => _handlers.Catalog.ReadAsync(Database(context, request.DbName), request.CollectionName,
-            db => _handlers.Querying.QueryAsync(db, request, ct), ct), status => new QueryResults { Status = status });
+        Run(context, ct => _handlers.Querying.QueryAsync(
+            Database(context, request.DbName), request, RpcGuard.Headers(context).GetValue("user-agent") ?? "", ct),
+            status => new QueryResults { Status = status });
 
     public override Task<FlushResponse> Flush(FlushRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Flushing.FlushAsync(Database(context, request.DbName), request, ct),

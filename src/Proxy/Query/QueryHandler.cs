@@ -17,15 +17,40 @@ namespace MiniMilvus.Proxy.Query;
 /// <summary>
 /// Query: rows by filter, by key order; or count(*). Iterators are queries with a lower bound on the key, at the first page's timestamp.
 /// </summary>
-internal sealed class QueryHandler(Catalog catalog, ReadTimestampResolver timestamps, Retriever retriever, ProxyOptions options)
+internal sealed class QueryHandler(
+    Catalog catalog, CatalogGuard guard, ReadTimestampResolver timestamps, Retriever retriever, ProxyOptions options)
 {
+    private readonly NodeIterators _nodeIterators = new();
     private readonly OrderedRetriever _ordered = new(retriever, options);
-    private const string Count = "count(*)";
+    public const string Count = "count(*)";
 
-    public async ValueTask<QueryResults> QueryAsync(string database, QueryRequest request, CancellationToken ct)
+    /// <param name="client">The client's user-agent header.</param>
+    public async ValueTask<QueryResults> QueryAsync(string database, QueryRequest request, string client, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
-        var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
+        var isNode = NodeIterators.IsClient(client);
+        var (source, answer) = await guard.ReadAsync(database, request.CollectionName, AttemptAsync, ct);
+        if (isNode)
+        {
+            _nodeIterators.Advance(source, request, answer);
+        }
+
+        return answer;
+
+        async ValueTask<(CollectionRecord, QueryResults)> AttemptAsync(string _)
+        {
+            var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
+            if (isNode)
+            {
+                _nodeIterators.RequireSame(collection, request);
+            }
+
+            return (collection, await QueryAsync(collection, request, ct));
+        }
+    }
+
+    private async ValueTask<QueryResults> QueryAsync(CollectionRecord collection, QueryRequest request, CancellationToken ct)
+    {
         var isCount = request.OutputFields.Any(IsCount);
         var parameters = RequestParams.Of(request.QueryParams);
         Catalog.RequireSame(collection, parameters);
@@ -143,6 +168,6 @@ internal sealed class QueryHandler(Catalog catalog, ReadTimestampResolver timest
         }
     }
 
-    private static bool IsCount(string name) =>
+    public static bool IsCount(string name) =>
         string.Equals(name.Replace(" ", "", StringComparison.Ordinal), Count, StringComparison.OrdinalIgnoreCase);
 }

@@ -223,3 +223,19 @@ test('files are imported by bulkInsert, all of their rows or none', async () => 
   assert.equal((await ids(name, 'id >= 0')).length, 100);
   assert.equal(ok(await client.listImportTasks({ collection_name: name }), 'list').tasks.length, 2);
 });
+
+test('a query iterator fails when its alias moves, instead of mixing two collections', async () => {
+  const alias = unique('live');
+  const rows = (y) => [1, 2, 3, 4, 5].map((id) => ({ id, v: [id, y] }));
+  const names = [await make([], rows(0)), await make([], rows(1))];
+  const iterate = async () => (await client.queryIterator({ collection_name: alias, filter: 'id != 2', batchSize: 1, output_fields: ['v'] }))[Symbol.asyncIterator]();
+  ok(await client.createAlias({ collection_name: names[0], alias }), 'alias');
+  const running = await iterate();
+  assert.deepEqual((await running.next()).value[0].v, [1, 0]);
+  ok(await client.alterAlias({ collection_name: names[1], alias }), 'move');
+
+  const fresh = await iterate();
+  for (const id of [1, 3, 4, 5]) assert.deepEqual((await fresh.next()).value[0].v, [id, 1]);
+  await assert.rejects(running.next(), /has moved to another collection/);
+  ok(await client.dropAlias({ alias }), 'drop the alias');
+});
