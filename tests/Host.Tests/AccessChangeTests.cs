@@ -158,7 +158,8 @@ public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
         {
             "entities/insert" or "entities/upsert" => new { collectionName, data },
             "entities/delete" => new { collectionName, filter = "id > 0" },
-            _ => new { collectionName, snapshotName = route == "snapshots/pin" ? "pinned" : key, files = new List<string> { "rows.json" } },
+            "jobs/import/create" => new { collectionName, files = new List<string> { "rows.json" } },
+            _ => new { collectionName, snapshotName = route == "snapshots/pin" ? "pinned" : key },
         });
         request.Headers.Add("Authorization", $"Bearer {login}");
         request.Headers.Add("Idempotency-Key", key);

@@ -81,7 +81,7 @@ public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServe
         var home = new { collectionName, partitionNames = new List<string> { "p" } };
         if (state == "released")
         {
-            await DoAsync("collections/flush", home);
+            await DoAsync("collections/flush", new { collectionName });
             await DoAsync("partitions/release", home);
         }
 

@@ -86,8 +86,8 @@ public sealed class RestClientTests(RestServer server) : IClassFixture<RestServe
         "shardsNum")]
     [InlineData("collections/load", """{"collectionName": "none"}""", 100, "collection not found[database=default][collection=none]")]
     [InlineData("entities/query", """{"collectionName": "c", "filter": "id in {a}", "exprParams": {"a": ["\ud800"]}}""", 1100, "'a'")]
-    [InlineData("entities/search", """{"collectionName": "c", "data": [[1, 2]], "searchParams": {"params": {"a": "\ud800"}}}""", 1100,
-        "params: expected")]
+    [InlineData("entities/search", """{"collectionName": "c", "data": [[1, 2]], "searchParams": {"params": {"ef": "\ud800"}}}""", 1801,
+        "can only accept json")]
     [InlineData("quotacenter/describe", "{}", 3000, "not supported")]
     public async Task Error_has_the_expected_code_and_words(string route, string body, int code, string words)
     {

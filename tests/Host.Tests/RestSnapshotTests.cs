@@ -6,7 +6,8 @@ namespace MiniMilvus.Host.Tests;
 /// <summary>The snapshot routes, with the paths and member names of Milvus.</summary>
 public sealed class RestSnapshotTests(RestServer server) : IClassFixture<RestServer>
 {
-    private const string Monday = """{"collectionName": "books", "snapshotName": "monday", "description": "first", "ttlSeconds": 3600}""";
+    private const string Monday = """{"collectionName": "books", "snapshotName": "monday", "description": "first"}""";
+    private const string Books = """{"collectionName": "books"}""";
 
     [Fact]
     public async Task Snapshot_is_described_restored_into_another_database_pinned_and_dropped()
@@ -17,7 +18,7 @@ public sealed class RestSnapshotTests(RestServer server) : IClassFixture<RestSer
         await server.GetAsync("snapshots/create", Monday);
         await server.GetAsync("entities/insert", """{"collectionName": "books", "data": [{"id": 2, "vector": [0, 1]}]}""");
 
-        Assert.Equal("""["monday"]""", await server.TextAsync("snapshots/list", Monday));
+        Assert.Equal("""["monday"]""", await server.TextAsync("snapshots/list", Books));
         var snapshot = await server.GetAsync("snapshots/describe", Monday);
         Assert.Equal(["monday", "first", "books"], Texts(snapshot, "snapshotName", "description", "collectionName"));
         Assert.Equal("""["_default"]""", snapshot.GetProperty("partitionNames").GetRawText());
@@ -33,11 +34,11 @@ public sealed class RestSnapshotTests(RestServer server) : IClassFixture<RestSer
         Assert.Equal(
             """{"rowCount":1}""", await server.TextAsync("collections/get_stats", """{"dbName": "forks", "collectionName": "fork"}"""));
 
-        var pin = await server.TextAsync("snapshots/pin", Monday);
+        var pin = await server.TextAsync("snapshots/pin", """{"collectionName": "books", "snapshotName": "monday", "ttlSeconds": 3600}""");
         Assert.Equal(2601, (await server.AskAsync("snapshots/drop", Monday)).GetProperty("code").GetInt32());
         await server.GetAsync("snapshots/unpin", pin);
         await server.GetAsync("snapshots/drop", Monday);
-        Assert.Equal("[]", await server.TextAsync("snapshots/list", Monday));
+        Assert.Equal("[]", await server.TextAsync("snapshots/list", Books));
     }
 
     [Theory]

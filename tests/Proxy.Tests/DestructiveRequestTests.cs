@@ -9,7 +9,7 @@ using static MiniMilvus.Proxy.Tests.Wire;
 
 namespace MiniMilvus.Proxy.Tests;
 
-/// <summary>A destructive request is rejected if a part of it would be ignored. The bodies use ' for ".</summary>
+/// <summary>A change is rejected if a part of it would be ignored. The bodies use ' for ".</summary>
 public sealed class DestructiveRequestTests
 {
     private const string Filter = "'filter': 'id > 0'", Row = "'data': [{'id': 1, 'vector': [1, 2]}]";
@@ -39,6 +39,12 @@ public sealed class DestructiveRequestTests
     [InlineData("partitions/drop", "'partitionName': 'p', 'dryRun': true", "'dryRun'")]
     [InlineData("users/drop", "'userName': 'ann', 'roleName': 'r'", "'roleName'")]
     [InlineData("roles/revoke_privilege_v2", "'roleName': 'r', 'privilege': 'Query', 'objectName': 'd'", "'objectName'")]
+    [InlineData("entities/insert", Row + ", 'partitionNames': ['p']", "did you mean partitionName?")]
+    [InlineData("entities/insert", Row + ", 'ttlSeconds': 5", "'ttlSeconds'", "Idempotency-Key")]
+    [InlineData("collections/alter_properties", "'properties': {'a': 1}, 'consistencyLevel': 'Bounded'", "'consistencyLevel'")]
+    [InlineData("collections/alter_properties", "'properties': {'ttlSeconds': 1}", "did you mean properties.collection.ttl.seconds?")]
+    [InlineData("indexes/create", "'indexParams': [{'fieldName': 'id'}, {'fieldName': 'k', 'type': 'TRIE'}]", "'indexParams[1].type'")]
+    [InlineData("indexes/create", "'indexParams': [{'fieldName': 'id'}, {'fieldName': 'k', 'indexType': 'HNSW'}]", "HNSW")]
     [InlineData("/v1/vector/delete", Filter + ", 'id': 7", "'id'")]
     [InlineData("/v1/vector/collections/drop", Filter, "'filter'")]
     public async Task Ignored_part_is_rejected_and_nothing_changes(string route, string members, string named, string? header = null)
@@ -55,7 +61,8 @@ public sealed class DestructiveRequestTests
     [InlineData("entities/delete", Filter + ", 'id': null, 'partitionName': '', 'consistencyLevel': 'Strong', 'timeout': 5")]
     [InlineData("entities/delete", "'id': [1], 'filter': '', 'exprParams': {}")]
     [InlineData("entities/delete?dbName=default&collectionName=c&timeout=5", Filter + ", " + Filter)]
-    [InlineData("entities/query?unknown=1", Filter + ", 'unknown': 1")]
+    [InlineData("entities/query", Filter + ", 'dbName': 'default'", "DB-Name")]
+    [InlineData("collections/drop", "'dimension': 2, 'metricType': 'L2'")]
     [InlineData("collections/release", "'partitionName': '', 'partitionNames': null")]
     [InlineData("privilege_groups/drop", "'privilegeGroupName': 'g', 'dbName': 'default'")]
     [InlineData("databases/drop", "'dbName': 'absent'", "DB-Name")]

@@ -41,7 +41,7 @@ public sealed class RestApiTests
         Assert.False(answer.IsCompleted);
         world.Time.Advance(TimeSpan.FromSeconds(1));
         var http = await answer;
-        Assert.Equal((408, 10001), Code(http));
+        Assert.Equal((408, 1), Code(http));
         Assert.Contains("nothing was changed", Encoding.UTF8.GetString(((MemoryStream)http.Response.Body).ToArray()));
     }
 

@@ -11,6 +11,9 @@ internal static class StatusMapper
 {
     public const int UnexpectedCode = 65535;
 
+    /// <summary>The call had no effect, and can be repeated.</summary>
+    public const int UnavailableCode = 1;
+
     /// <summary>The Milvus code for a timeout. It is not retriable, because the call may have taken effect.</summary>
     public const int TimeoutCode = 10001;
 
@@ -43,7 +46,7 @@ internal static class StatusMapper
 
     private static (int Code, ErrorCode Legacy) Codes(MiniMilvusException error) => error.Reason switch
     {
-        ErrorReason.NotReady => (1, ErrorCode.NotReadyServe),
+        ErrorReason.NotReady => (UnavailableCode, ErrorCode.NotReadyServe),
         ErrorReason.DiskFull => (7, ErrorCode.UnexpectedError),
         ErrorReason.RateLimited => (8, ErrorCode.RateLimit),
         ErrorReason.DeniedByAdministrator => (9, ErrorCode.ForceDeny),
@@ -90,7 +93,7 @@ internal static class StatusMapper
     private static (int Code, ErrorCode Legacy) OfKind(ErrorKind kind) => kind switch
     {
         ErrorKind.Invalid => (1100, ErrorCode.IllegalArgument),
-        ErrorKind.Unavailable or ErrorKind.Fenced => (1, ErrorCode.NotReadyServe),
+        ErrorKind.Unavailable or ErrorKind.Fenced => (UnavailableCode, ErrorCode.NotReadyServe),
         ErrorKind.OutcomeUnknown => (TimeoutCode, ErrorCode.UnexpectedError),
         _ => (UnexpectedCode, ErrorCode.UnexpectedError),
     };

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
@@ -9,30 +10,43 @@ namespace MiniMilvus.Proxy.Rest;
 /// A JSON object's members, found by name whatever the case, as in Milvus. What is absent or null has its default; a value of another type
 /// is refused by name. Each member stays JSON until somebody asks for it: rows can be large.
 /// </summary>
+/// <remarks>Asking for a member promises to apply it. <see cref="UnappliedParts"/> rejects a request that has any other member.</remarks>
 internal sealed class JsonMembers
 {
-    private readonly Dictionary<string, ReadOnlyMemory<byte>> _all = new(StringComparer.OrdinalIgnoreCase);
-    private readonly HashSet<string> _read = new(StringComparer.OrdinalIgnoreCase);
-    private readonly List<JsonMembers> _children = [];
+    private readonly Dictionary<string, ReadOnlyMemory<byte>> _all;
+    private readonly HashSet<string> _asked;
+    private readonly OrderedDictionary<string, JsonMembers> _children = new(StringComparer.Ordinal);
     private readonly string _path;
-    private string? _repeated;
+    private IReadOnlySet<string>? _knownKeys;
 
-    private JsonMembers(string path) => _path = path;
+    private JsonMembers(string path, StringComparer comparer)
+    {
+        _path = path;
+        _all = new(comparer);
+        _asked = new(comparer);
+    }
 
     public IEnumerable<string> Names => _all.Keys;
 
-    /// <summary>The paths of the members that have a value and were never read, at any depth. An empty name is no value.</summary>
-    public IEnumerable<string> Unread => _all
-        .Where(m => !_read.Contains(m.Key) && !m.Value.Span.SequenceEqual("null"u8)
-            && !(m.Key.EndsWith("Name", StringComparison.OrdinalIgnoreCase) && m.Value.Span.SequenceEqual("\"\""u8)))
-        .Select(m => Path(m.Key)).Concat(_children.SelectMany(child => child.Unread));
+    /// <summary>The names that the route has looked for in this object, whether or not they are present.</summary>
+    public IEnumerable<string> Known => _asked.Union(_knownKeys ?? Enumerable.Empty<string>());
 
-    /// <summary>The path of a member that occurs with different values, of which only the last is kept.</summary>
-    public string? Repeated => _repeated ?? _children.Select(child => child.Repeated).FirstOrDefault(path => path is not null);
+    /// <summary>The members that were never read. Null is no value, and neither is an empty string, unless it is a primary key.</summary>
+    public IEnumerable<string> Unread =>
+        from member in _all
+        where !_asked.Contains(member.Key) && !member.Value.Span.SequenceEqual("null"u8)
+        where !member.Value.Span.SequenceEqual("\"\""u8) || MemberNames.AreSimilar(member.Key, "id")
+        select member.Key;
+
+    /// <summary>A member that occurs with different values, of which only the last is kept.</summary>
+    public string? Repeated { get; private set; }
+
+    /// <summary>This object and those that were read below it.</summary>
+    public IEnumerable<JsonMembers> Tree => _children.Values.SelectMany(child => child.Tree).Prepend(this);
 
     /// <param name="json">One whole value.</param>
     /// <param name="path">Where it lies in the request, for messages; "" = it is the request.</param>
-    public static JsonMembers Of(ReadOnlyMemory<byte> json, string path = "")
+    public static JsonMembers Of(ReadOnlyMemory<byte> json, string path = "", StringComparer? comparer = null)
     {
         var reader = JsonText.Begin(json.Span);
         // A request body of null is an empty object, as in Milvus.
@@ -41,7 +55,7 @@ internal sealed class JsonMembers
             throw Expected(path.Length == 0 ? "the request" : path, "a JSON object", JsonText.Show(reader));
         }
 
-        var members = new JsonMembers(path);
+        var members = new JsonMembers(path, comparer ?? StringComparer.OrdinalIgnoreCase);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var name = reader.GetString()!;
@@ -49,7 +63,7 @@ internal sealed class JsonMembers
             var value = JsonText.Take(ref reader, json);
             if (members._all.TryGetValue(name, out var earlier) && !earlier.Span.SequenceEqual(value.Span))
             {
-                members._repeated ??= members.Path(name);
+                members.Repeated ??= name;
             }
 
             members._all[name] = value;
@@ -62,7 +76,7 @@ internal sealed class JsonMembers
     /// <summary>The parameters of a URL, each a text.</summary>
     public static JsonMembers Of(IQueryCollection query)
     {
-        var members = new JsonMembers("");
+        var members = new JsonMembers("", StringComparer.OrdinalIgnoreCase);
         foreach (var (name, values) in query)
         {
             members.SetText(name, values[0] ?? "");
@@ -76,16 +90,43 @@ internal sealed class JsonMembers
 
     public void SetText(string name, string text) => Set(name, [(byte)'"', .. JsonEncodedText.Encode(text).EncodedUtf8Bytes, (byte)'"']);
 
+    /// <summary>Lets a member be given under another name, or in another object. Throws if the two values differ.</summary>
+    public void Adopt(string name, JsonMembers? owner, string other)
+    {
+        if (owner?.Raw(other) is not { IsEmpty: false } json)
+        {
+            return;
+        }
+
+        if (Peek(name) is { IsEmpty: false } own && JsonText.TextOf(own.Span) != JsonText.TextOf(json.Span))
+        {
+            throw RestException.Conflict(Path(name), owner.Path(other));
+        }
+
+        _all[name] = json;
+    }
+
+    /// <summary>Accepts a member if it has a value with which it changes nothing.</summary>
+    public void AcceptIf(string name, string text)
+    {
+        if (Peek(name) is { IsEmpty: false } json && JsonText.TextOf(json.Span).Equals(text, StringComparison.OrdinalIgnoreCase))
+        {
+            _asked.Add(name);
+        }
+    }
+
+    /// <summary>Accepts members that change nothing with any value.</summary>
+    public void Accept(params IEnumerable<string> names) => _asked.UnionWith(names.Where(_all.ContainsKey));
+
+    /// <summary>Like <see cref="Raw"/>, but the member remains unread.</summary>
+    public ReadOnlyMemory<byte> Peek(string name) =>
+        _all.TryGetValue(name, out var json) && !json.Span.SequenceEqual("null"u8) ? json : default;
+
     /// <summary>Empty when the member is absent or null.</summary>
     public ReadOnlyMemory<byte> Raw(string name)
     {
-        if (!_all.TryGetValue(name, out var json) || json.Span.SequenceEqual("null"u8))
-        {
-            return default;
-        }
-
-        _read.Add(name);
-        return json;
+        _asked.Add(name);
+        return Peek(name);
     }
 
     public bool Has(string name) => !Raw(name).IsEmpty;
@@ -94,10 +135,17 @@ internal sealed class JsonMembers
 
     public string RequiredText(string name) => Text(name) is { Length: > 0 } text ? text : throw Missing(name);
 
+    /// <summary>By its name or, as a description has the type of a function, by its number.</summary>
     public T RequiredEnum<T>(string name)
-        where T : struct, Enum => WireNames<T>.Values.TryGetValue(RequiredText(name), out var value)
-        ? value
-        : throw Unexpected(name, $"one of {string.Join(", ", WireNames<T>.Values.OrderBy(v => v.Value).Select(v => v.Key))}");
+        where T : struct, Enum
+    {
+        var isKnown = Raw(name).Span is [>= (byte)'0' and <= (byte)'9', ..]
+            ? Enum.TryParse<T>(JsonText.TextOf(Raw(name).Span), out var value) && Enum.IsDefined(value)
+            : WireNames<T>.Values.TryGetValue(RequiredText(name), out value);
+        return isKnown
+            ? value
+            : throw Unexpected(name, $"one of {string.Join(", ", WireNames<T>.Values.OrderBy(v => v.Value).Select(v => v.Key))}");
+    }
 
     public long Integer(string name, long absent = 0)
     {
@@ -133,20 +181,53 @@ internal sealed class JsonMembers
     /// <summary>Null when absent.</summary>
     public JsonMembers? Object(string name) => Raw(name) is { IsEmpty: false } json ? Child(json, Path(name)) : null;
 
+    /// <summary>An object whose keys are case-sensitive, such as <c>M</c> and <c>m</c> of an index. It may be quoted, as over gRPC.</summary>
+    public JsonMembers? Map(string name)
+    {
+        var json = Raw(name);
+        if (json.Span is [(byte)'"', ..])
+        {
+            json = Encoding.UTF8.GetBytes(Text(name));
+        }
+
+        return json.IsEmpty ? null : Child(json, Path(name), StringComparer.Ordinal);
+    }
+
     public IReadOnlyList<JsonMembers> Objects(string name) => [.. Items(name).Select((json, i) => Child(json, $"{Path(name)}[{i}]"))];
 
     public IReadOnlyList<string> Texts(string name) => [.. Items(name).Select((json, i) => ParseText(json.Span, $"{Path(name)}[{i}]"))];
 
     public IReadOnlyList<string> RequiredTexts(string name) => Texts(name) is { Count: > 0 } texts ? texts : throw Missing(name);
 
-    /// <summary>An object's members as Milvus's messages have properties: a number keeps its digits, an object its JSON.</summary>
-    public IEnumerable<KeyValuePair> Pairs(string name) => Object(name)?.ToPairs() ?? [];
+    /// <summary>
+    /// An object's members as Milvus's messages have properties: a number keeps its digits, an object its JSON. The list of pairs in a
+    /// description is taken as it is, because gRPC may have stored any key.
+    /// </summary>
+    /// <param name="known">Other keys remain unread. Null if the service checks the keys, or takes any.</param>
+    public IReadOnlyList<KeyValuePair> Pairs(string name, IReadOnlySet<string>? known = null) => Raw(name).Span is [(byte)'[', ..]
+        ? [.. Objects(name).Select(pair => new KeyValuePair { Key = pair.RequiredText("key"), Value = pair.Text("value") })]
+        : Map(name)?.ToPairs(known) ?? [];
 
-    public IEnumerable<KeyValuePair> ToPairs() =>
-        from name in _all.Keys where Has(name) select new KeyValuePair { Key = name, Value = JsonText.TextOf(Raw(name).Span) };
+    /// <inheritdoc cref="Pairs"/>
+    public IReadOnlyList<KeyValuePair> ToPairs(IReadOnlySet<string>? known = null)
+    {
+        _knownKeys = known;
+        return
+        [
+            .. from name in _all.Keys
+               where known?.Contains(name) != false && Has(name)
+               select new KeyValuePair { Key = name, Value = JsonText.TextOf(Raw(name).Span) },
+        ];
+    }
 
-    public RestException Missing(string name) => new(
-        RestException.MissingParameter, $"missing required parameters: expected {Path(name)}, found none");
+    public string Path(string name) => _path.Length == 0 ? name : $"{_path}.{name}";
+
+    public RestException Missing(string name)
+    {
+        var similar = Unread.FirstOrDefault(found => MemberNames.AreSimilar(found, name));
+        return new RestException(RestException.MissingParameter,
+            $"missing required parameters: expected {Path(name)}, found {(similar is null ? "none" : $"'{similar}'")}");
+    }
 
     public RestException Unexpected(string name, string expected) => Expected(Path(name), expected, JsonText.Show(Raw(name).Span));
 
@@ -187,11 +268,14 @@ internal sealed class JsonMembers
     private static RestException Expected(string what, string expected, string found) =>
         RestException.Format($"{what}: expected {expected}, found {found}");
 
-    private JsonMembers Child(ReadOnlyMemory<byte> json, string path)
+    private JsonMembers Child(ReadOnlyMemory<byte> json, string path, StringComparer? comparer = null)
     {
-        _children.Add(Of(json, path));
-        return _children[^1];
-    }
+        if (!_children.TryGetValue(path, out var child))
+        {
+            child = Of(json, path, comparer);
+            _children.Add(path, child);
+        }
 
-    private string Path(string name) => _path.Length == 0 ? name : $"{_path}.{name}";
+        return child;
+    }
 }

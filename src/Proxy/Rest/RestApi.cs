@@ -30,7 +30,7 @@ public sealed class RestApi(
 
     private const string TimeoutHeader = "Request-Timeout";
     private static readonly string[] s_readVerbs =
-        ["search", "hybrid_search", "advanced_search", "query", "get", "list", "describe", "has"];
+        ["search", "hybrid_search", "advanced_search", "query", "get", "list", "describe", "has", "run_analyzer", "subscribe"];
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 
     /// <summary>A day: a timer has a largest time.</summary>
@@ -39,6 +39,16 @@ public sealed class RestApi(
     /// <summary>An answer that says why there is none.</summary>
     public static Task RefuseAsync(HttpContext http, int httpStatus, string reason) => RestAnswer.RefuseAsync(
         http, httpStatus, httpStatus == StatusCodes.Status401Unauthorized ? RestException.NotAuthenticated : httpStatus, reason);
+
+    /// <summary>The time that the client allows for a request.</summary>
+    public static TimeSpan TimeoutOf(HttpRequest request) =>
+        double.TryParse(request.Headers[TimeoutHeader], NumberStyles.Float, CultureInfo.InvariantCulture, out var asked) && asked > 0
+            ? TimeSpan.FromSeconds(Math.Min(asked, TimeoutSecondsMax))
+            : s_timeout;
+
+    /// <summary>Leaves a request that has waited elsewhere only the rest of its time.</summary>
+    public static void SetTimeout(HttpRequest request, TimeSpan remaining) =>
+        request.Headers[TimeoutHeader] = remaining.TotalSeconds.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Answers one request.</summary>
     public async Task InvokeAsync(HttpContext http)
@@ -64,9 +74,7 @@ public sealed class RestApi(
 
         // Content-Type is ignored, as in Milvus: the Node SDK sends text/plain and curl a form type. The host rejects web pages by their
         // Origin header, which browsers add to every POST.
-        var seconds = int.TryParse(http.Request.Headers[TimeoutHeader], CultureInfo.InvariantCulture, out var asked) && asked > 0
-            ? TimeSpan.FromSeconds(Math.Min(asked, TimeoutSecondsMax))
-            : s_timeout;
+        var seconds = TimeoutOf(http.Request);
         var began = time.GetTimestamp();
         CallerDeadline.Set(time.GetUtcNow().UtcDateTime + seconds);
         using var timeout = new CancellationTokenSource(seconds, time);
@@ -79,7 +87,7 @@ public sealed class RestApi(
             var request = new RestRequest(service, access, http, members, time, ending.Token);
             await (await found.Handler(request)).WriteAsync(http, success);
         }
-        catch (RestException e)
+        catch (Exception error) when (RestException.From(error) is { } e && !http.Response.HasStarted)
         {
             // An error may quote the body, which on these routes contains passwords.
             var logged = route.StartsWith("users/", StringComparison.Ordinal) ? "(omitted)" : e.Message;
@@ -99,8 +107,10 @@ public sealed class RestApi(
                 return;
             }
 
-            var isRead = s_readVerbs.Any(verb => route.Split('/')[^1].StartsWith(verb, StringComparison.Ordinal));
-            await RestAnswer.RefuseAsync(http, StatusCodes.Status408RequestTimeout, StatusMapper.TimeoutCode,
+            var isRead = HttpMethods.IsGet(found.Method)
+                || s_readVerbs.Any(verb => route.Split('/')[^1].StartsWith(verb, StringComparison.Ordinal));
+            var code = isRead ? StatusMapper.UnavailableCode : StatusMapper.TimeoutCode;
+            await RestAnswer.RefuseAsync(http, StatusCodes.Status408RequestTimeout, code,
                 $"request timeout: not completed within {seconds.TotalSeconds} s; "
                 + (isRead ? "nothing was changed" : "a change may or may not have been applied"));
         }

@@ -1,10 +1,13 @@
 using Microsoft.AspNetCore.Http;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Proxy.Errors;
 
 namespace MiniMilvus.Proxy.Rest;
 
 /// <summary>A request that is refused, or a call that was, with Milvus's code and the HTTP status of the answer.</summary>
 internal sealed class RestException(int code, string message, int httpStatus = StatusCodes.Status200OK) : Exception(message)
 {
+    public const int InvalidParameter = 1100;
     public const int NotAuthenticated = 1800;
     public const int WrongFormat = 1801;
     public const int MissingParameter = 1802;
@@ -14,6 +17,19 @@ internal sealed class RestException(int code, string message, int httpStatus = S
     public int Code => code;
 
     public int HttpStatus => httpStatus;
+
+    /// <summary>Null unless the error rejects the request. Routes also apply some rules of the service, before they call it.</summary>
+    public static RestException? From(Exception error) => error switch
+    {
+        RestException own => own,
+        MiniMilvusException { Kind: ErrorKind.Invalid } invalid => new(StatusMapper.Of(invalid).Code, invalid.Message),
+        _ => null,
+    };
+
+    public static RestException Invalid(string message) => new(InvalidParameter, message);
+
+    public static RestException Conflict(string first, string second) =>
+        Invalid($"members '{first}' and '{second}' set the same thing to different values; remove one");
 
     public static RestException Format(string message) => new(WrongFormat, $"can only accept json format request: {message}");
 

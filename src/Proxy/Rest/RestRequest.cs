@@ -19,20 +19,10 @@ namespace MiniMilvus.Proxy.Rest;
 internal sealed class RestRequest(
     MilvusGrpcService service, AccessInterceptor? access, HttpContext http, JsonMembers body, TimeProvider time, CancellationToken ct)
 {
-    private const string DatabaseHeader = "DB-Name";
+    public const string DatabaseHeader = "DB-Name";
     private const string Int64Header = "Accept-Type-Allow-Int64";
-    private const int InvalidParameterCode = 1100;
 
-    /// <summary>Members that select nothing. Programs send them when they reuse the body of a read or a creation.</summary>
-    private static readonly string[] s_harmless =
-    [
-        "consistencyLevel", "outputFields", "timeout", "description", "comment", "requestId", "traceId", "password", "newPassword", "token",
-        "dimension", "metricType", "idType", "autoID", "primaryFieldName", "vectorFieldName", "schema", "indexParams", "ttlSeconds",
-    ];
-
-    /// <summary>Clients add these to every request. A route reads them if its object belongs to a database or collection.</summary>
-    private static readonly string[] s_context = ["dbName", "collectionName"];
-
+    private bool _isChecked;
     private string? _database;
 
     public MilvusGrpcService Service => service;
@@ -52,41 +42,34 @@ internal sealed class RestRequest(
     /// <summary>Whether the client reads 64-bit integers as numbers; else they are texts, which JavaScript does not round.</summary>
     public bool TakesInt64 => http.Request.Headers[Int64Header].ToString().ToUpperInvariant() is not ("FALSE" or "F" or "0");
 
-    /// <summary>Calls the service as gRPC does. Throws when the answer's status is no success.</summary>
+    /// <summary>Rejects the request if the route has left a part of it unread.</summary>
+    public void RequireWhole(bool isDestructive = false)
+    {
+        if (!_isChecked && UnappliedParts.Of(http.Request, body, _database, isDestructive).FirstOrDefault() is { } part)
+        {
+            throw RestException.Invalid(part);
+        }
+
+        _isChecked = true;
+    }
+
+    /// <summary>
+    /// Calls the service as gRPC does. Throws when the answer's status is no success. A route must have read all its members before its
+    /// first call, so that a request is rejected before any part of it is applied.
+    /// </summary>
     /// <param name="name">The RPC whose privileges apply. Required unless <paramref name="rpc"/> is that method of a service.</param>
-    public async ValueTask<TResponse> CallAsync<TRequest, TResponse>(
+    public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         UnaryServerMethod<TRequest, TResponse> rpc, TRequest request, string? name = null, RequestConverter? converter = null)
         where TRequest : class, IMessage
         where TResponse : class, IMessage
     {
-        var context = new RpcContext(name ?? rpc.Method.Name, http, ct) { Converter = converter };
-        try
-        {
-            var response = await (access?.UnaryServerHandler(request, context, SendAsync) ?? SendAsync(request, context));
-            var status = StatusOf(response);
-            return status.Code == 0 ? response : throw new RestException(status.Code, status.Reason);
-        }
-        catch (RpcException e) when (e.StatusCode is StatusCode.PermissionDenied)
-        {
-            throw new RestException(StatusMapper.UnexpectedCode, e.Status.Detail, StatusCodes.Status403Forbidden);
-        }
-        catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated)
-        {
-            throw new RestException(RestException.NotAuthenticated, e.Status.Detail, StatusCodes.Status401Unauthorized);
-        }
-        catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable)
-        {
-            throw new RestException(StatusCodes.Status503ServiceUnavailable, e.Status.Detail, StatusCodes.Status503ServiceUnavailable);
-        }
-        catch (RpcException e) when (e.StatusCode is StatusCode.Unimplemented)
-        {
-            throw new RestException(StatusMapper.NotSupportedCode, e.Status.Detail);
-        }
+        return SendAsync<TRequest, TResponse>(CheckAndCallAsync, request, name ?? rpc.Method.Name, converter);
 
-        Task<TResponse> SendAsync(TRequest authorized, ServerCallContext call) =>
-            DestructiveRequests.Contains(typeof(TRequest)) && IgnoredParts().FirstOrDefault() is { } part
-                ? throw new RestException(InvalidParameterCode, $"{part}: {DestructiveRequests.Rule}")
-                : rpc(authorized, call);
+        Task<TResponse> CheckAndCallAsync(TRequest authorized, ServerCallContext call)
+        {
+            RequireWhole(DestructiveRequests.Contains(typeof(TRequest)));
+            return rpc(authorized, call);
+        }
     }
 
     /// <summary>A command, whose answer is that it was carried out.</summary>
@@ -99,7 +82,7 @@ internal sealed class RestRequest(
     }
 
     /// <summary>The current schema, by a linearizable read.</summary>
-    public async ValueTask<CollectionSchema> SchemaAsync() => (await CallAsync(service.DescribeCollection, Description)).Schema;
+    public async ValueTask<CollectionSchema> SchemaAsync() => (await DescribeAsync()).Schema;
 
     /// <summary>
     /// The schema by which query vectors and keys are read, as this proxy knows it: reads do not wait for the coordinator.
@@ -130,7 +113,7 @@ internal sealed class RestRequest(
             {
                 return await CallAsync(rpc, empty, converter: TryConvert);
             }
-            catch (RestException e) when (e.Code == InvalidParameterCode)
+            catch (RestException e) when (e.Code == RestException.InvalidParameter)
             {
                 throw new RestException(unconverted.Code, unconverted.Message, unconverted.HttpStatus);
             }
@@ -171,7 +154,7 @@ internal sealed class RestRequest(
             }
             catch (RestException e) when (e.Code is RestException.WrongRows or StatusMapper.SchemaMismatchCode)
             {
-                var current = await CallAsync(service.DescribeCollection, Description);
+                var current = await DescribeAsync();
                 if (current.UpdateTimestamp == used.UpdateTimestamp && current.Schema.Equals(used.Schema))
                 {
                     throw;
@@ -182,39 +165,42 @@ internal sealed class RestRequest(
         }
     }
 
-    /// <summary>Describes the parts of the request that the route has not put into its message.</summary>
-    private IEnumerable<string> IgnoredParts()
+    private async ValueTask<TResponse> SendAsync<TRequest, TResponse>(
+        UnaryServerMethod<TRequest, TResponse> rpc, TRequest request, string name, RequestConverter? converter = null)
+        where TRequest : class, IMessage
+        where TResponse : class, IMessage
     {
-        if (body.Repeated is { } repeated)
+        var context = new RpcContext(name, http, ct) { Converter = converter };
+        try
         {
-            yield return $"member '{repeated}' occurs twice";
+            var response = await (access?.UnaryServerHandler(request, context, rpc) ?? rpc(request, context));
+            var status = StatusOf(response);
+            return status.Code == 0 ? response : throw new RestException(status.Code, status.Reason);
         }
-
-        foreach (var member in body.Unread.Except([.. s_harmless, .. s_context], StringComparer.OrdinalIgnoreCase))
+        catch (RpcException e) when (e.StatusCode is StatusCode.PermissionDenied)
         {
-            yield return $"member '{member}' is unknown on this route, or cannot be combined with the other members";
+            throw new RestException(StatusMapper.UnexpectedCode, e.Status.Detail, StatusCodes.Status403Forbidden);
         }
-
-        // "dbname" is the header of gRPC. In a grant, "*" stands for all databases.
-        foreach (var header in _database is null or Privileges.All ? [] : new[] { DatabaseHeader, "dbname" })
+        catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated)
         {
-            if (http.Request.Headers[header].ToString() is { Length: > 0 } named && named != _database)
-            {
-                yield return $"header {header} names the database '{named}', but the request applies to '{_database}'";
-            }
+            throw new RestException(RestException.NotAuthenticated, e.Status.Detail, StatusCodes.Status401Unauthorized);
         }
-
-        foreach (var name in http.Request.Query.Keys.Except(s_harmless, StringComparer.OrdinalIgnoreCase))
+        catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable)
         {
-            if (http.Request.Query[name] != (name == "dbName" ? Database : body.Has(name) ? JsonText.TextOf(body.Raw(name).Span) : null))
-            {
-                yield return $"URL parameter '{name}' belongs in the body";
-            }
+            throw new RestException(StatusCodes.Status503ServiceUnavailable, e.Status.Detail, StatusCodes.Status503ServiceUnavailable);
+        }
+        catch (RpcException e) when (e.StatusCode is StatusCode.Unimplemented)
+        {
+            throw new RestException(StatusMapper.NotSupportedCode, e.Status.Detail);
         }
     }
 
+    /// <summary>A route may need the schema to read its other members, so these two calls do not check the request.</summary>
+    private ValueTask<DescribeCollectionResponse> DescribeAsync() =>
+        SendAsync(service.DescribeCollection, Description, nameof(service.DescribeCollection));
+
     private ValueTask<DescribeCollectionResponse> DescribeKnownAsync() =>
-        CallAsync(service.DescribeKnownCollection, Description, nameof(service.DescribeCollection));
+        SendAsync(service.DescribeKnownCollection, Description, nameof(service.DescribeCollection));
 
     private DescribeCollectionRequest Description => new() { DbName = Database, CollectionName = Collection };
 

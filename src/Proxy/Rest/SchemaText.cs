@@ -1,29 +1,23 @@
+using System.Collections.Frozen;
 using System.Text.Json;
 using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Import.Rows;
+using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
 namespace MiniMilvus.Proxy.Rest;
 
-/// <summary>Schemas in JSON → Milvus's messages.</summary>
+/// <summary>Schemas in JSON → Milvus's messages. Members may also have the names that <see cref="SchemaWriter"/> gives them.</summary>
 internal static class SchemaText
 {
-    public static CollectionSchema Collection(JsonMembers schema, string name, string description)
+    public static CollectionSchema Collection(JsonMembers schema)
     {
-        var wire = new CollectionSchema
-        {
-            Name = name,
-            Description = schema.Text("description", description),
-            EnableDynamicField = schema.Flag("enableDynamicField"),
-        };
+        var wire = new CollectionSchema();
         wire.Functions.AddRange(schema.Objects("functions").Select(Function));
         var outputs = wire.Functions.SelectMany(f => f.OutputFieldNames).ToHashSet(StringComparer.Ordinal);
-        var isAutoId = schema.Flag("autoID");
-        foreach (var member in schema.Objects("fields"))
+        foreach (var field in schema.Objects("fields").Select(Field))
         {
-            var field = Field(member);
-            field.AutoID = field.IsPrimaryKey && (isAutoId || member.Flag("autoID"));
-            field.IsFunctionOutput = outputs.Contains(field.Name);
+            field.IsFunctionOutput |= outputs.Contains(field.Name);
             wire.Fields.Add(field);
         }
 
@@ -35,13 +29,16 @@ internal static class SchemaText
     /// <summary>Its parts are written as fields of one struct, and the capacity beside them.</summary>
     private static StructArrayFieldSchema Struct(JsonMembers array)
     {
+        array.Adopt("fieldName", array, "name");
         var wire = new StructArrayFieldSchema
         {
-            Name = array.Text("name") is { Length: > 0 } name ? name : array.RequiredText("fieldName"),
+            Name = array.RequiredText("fieldName"),
             Description = array.Text("description"),
             Nullable = array.Flag("nullable"),
         };
-        var capacity = array.Pairs("typeParams").Concat(array.Pairs("elementTypeParams")).Where(p => p.Key == "max_capacity").Take(1);
+        array.Accept("id");
+        wire.TypeParams.AddRange(TypeParameters(array));
+        var capacity = wire.TypeParams.Where(p => p.Key == "max_capacity");
         foreach (var part in array.Objects("fields").Select(Field))
         {
             if (part.DataType is not (DataType.Array or DataType.ArrayOfVector))
@@ -63,6 +60,13 @@ internal static class SchemaText
 
     public static FieldSchema Field(JsonMembers field)
     {
+        field.Adopt("fieldName", field, "name");
+        field.Adopt("dataType", field, "type");
+        field.Adopt("elementDataType", field, "elementType");
+        field.Adopt("isPrimary", field, "primaryKey");
+        field.Adopt("isPartitionKey", field, "partitionKey");
+        field.Adopt("isClusteringKey", field, "clusteringKey");
+        field.Accept("id"); // The server assigns it.
         var type = field.RequiredEnum<DataType>("dataType");
         var wire = new FieldSchema
         {
@@ -76,8 +80,10 @@ internal static class SchemaText
             IsPartitionKey = field.Flag("isPartitionKey"),
             IsClusteringKey = field.Flag("isClusteringKey"),
             Nullable = field.Flag("nullable"),
+            AutoID = field.Flag("autoID"),
+            IsFunctionOutput = field.Flag("isFunctionOutput"),
         };
-        wire.TypeParams.AddRange(field.Pairs("elementTypeParams"));
+        wire.TypeParams.AddRange(TypeParameters(field));
         if (field.Has("defaultValue"))
         {
             wire.DefaultValue = Default(field, type);
@@ -96,7 +102,13 @@ internal static class SchemaText
         };
         wire.InputFieldNames.AddRange(function.Texts("inputFieldNames"));
         wire.OutputFieldNames.AddRange(function.Texts("outputFieldNames"));
-        wire.Params.AddRange(function.Pairs("params"));
+        function.Accept("id");
+        wire.Params.AddRange(function.Pairs("params", wire.Type switch
+        {
+            FunctionType.Bm25 => FrozenSet<string>.Empty, // Its parameters are those of the index.
+            FunctionType.Rerank => MemberNames.RerankerParameters,
+            _ => null, // The service rejects the type.
+        }));
         return wire;
     }
 
@@ -110,13 +122,35 @@ internal static class SchemaText
 
         var wire = new FunctionScore();
         wire.Functions.AddRange(functions.Select(Function));
-        wire.Params.AddRange(score.Pairs("params"));
+        wire.Params.AddRange(score.Pairs("params", MemberNames.ScoreParameters));
         return wire;
+    }
+
+    private static IReadOnlyList<KeyValuePair> TypeParameters(JsonMembers field)
+    {
+        string[] names = ["elementTypeParams", "typeParams", "params"];
+        var parameters = new ParameterList();
+        foreach (var name in names)
+        {
+            parameters.AddRange(field.Pairs(name, MemberNames.TypeParameters), field.Path(name));
+        }
+
+        return parameters.ToPairs();
     }
 
     private static ValueField Default(JsonMembers field, DataType type)
     {
         var json = field.Raw("defaultValue");
+        if (type != DataType.Json && json.Span is [(byte)'{', ..] && field.Object("defaultValue")!.Object("Data") is { } described)
+        {
+            json = described.Raw(described.Names.FirstOrDefault("")); // {"Data":{"LongData":5}}
+        }
+
+        if (json.IsEmpty)
+        {
+            throw field.Unexpected("defaultValue", "a value");
+        }
+
         var reader = JsonText.Begin(json.Span);
         var value = new ScalarField();
         try

@@ -24,6 +24,11 @@ internal static class SchemaWriter
             json.WriteNumber("id", array.FieldID);
             json.WriteString("description", array.Description);
             json.WriteBoolean("nullable", array.Nullable);
+            if (array.TypeParams.Count > 0)
+            {
+                Pairs(json, "params", array.TypeParams);
+            }
+
             Fields(json, array.Fields);
             json.WriteEndObject();
         }

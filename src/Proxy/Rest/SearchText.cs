@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
@@ -7,39 +6,25 @@ using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Import.Rows;
 using MiniMilvus.Proxy.Search;
-using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
 namespace MiniMilvus.Proxy.Rest;
 
 /// <summary>A search in JSON → Milvus's message.</summary>
 internal static class SearchText
 {
-    /// <summary>Names that this API has for parameters of gRPC's.</summary>
-    private static readonly Dictionary<string, string> s_names = new(StringComparer.Ordinal)
-    {
-        ["metricType"] = "metric_type", ["ignoreGrowing"] = "ignore_growing", ["roundDecimal"] = "round_decimal",
-    };
+    /// <summary>Rows of a search that names no limit.</summary>
+    public const long DefaultLimit = 100;
 
+    /// <summary>The parts that a search and one search of a hybrid search have in common, except the filter.</summary>
     /// <param name="r">Names the collection.</param>
     /// <param name="search">The request, or one search of a hybrid one.</param>
-    /// <param name="parameters">How to search; null = as the server does by itself.</param>
-    /// <param name="limit">When the search has none.</param>
-    public static SearchRequest Search(RestRequest r, JsonMembers search, CollectionSchema schema, JsonMembers? parameters, long limit)
+    /// <param name="parameters">From <see cref="ReadParameters.OfSearch"/>.</param>
+    public static SearchRequest Search(RestRequest r, JsonMembers search, CollectionSchema schema, ParameterList parameters)
     {
-        var (level, guarantee, isDefault) = Consistency(r.Body);
-        var request = new SearchRequest
-        {
-            DbName = r.Database,
-            CollectionName = r.Collection,
-            Dsl = search.Text("filter"),
-            DslType = DslType.BoolExprV1,
-            ConsistencyLevel = level,
-            GuaranteeTimestamp = guarantee,
-            UseDefaultConsistency = isDefault,
-        };
-        request.OutputFields.AddRange(r.Body.Texts("outputFields"));
-        request.PartitionNames.AddRange(r.Body.Texts("partitionNames"));
-        request.ExprTemplateValues.Add(TemplateText.Values(search));
+        var request = new SearchRequest { DbName = r.Database, CollectionName = r.Collection, DslType = DslType.BoolExprV1 };
+        request.OutputFields.AddRange(search.Texts("outputFields"));
+        request.PartitionNames.AddRange(search.Texts("partitionNames"));
+        request.SearchParams.AddRange(parameters.ToPairs());
         if (search.Items("ids").Count > 0)
         {
             request.Ids = search.Items("data").Count == 0
@@ -48,56 +33,27 @@ internal static class SearchText
         }
         else
         {
-            request.PlaceholderGroup = Queries(search, Field(schema, search), schema).ToByteString();
+            request.PlaceholderGroup = Queries(search, Field(schema, search, parameters["anns_field"] ?? ""), schema).ToByteString();
         }
 
-        if (search.Has("searchAggregation"))
+        if (!search.Peek("searchAggregation").IsEmpty)
         {
+            search.Accept("searchAggregation");
             request.SearchAggregation = new SearchAggregationSpec(); // Refused by name.
         }
 
-        Add("anns_field", search.Text("annsField"));
-        Add("topk", search.Integer("limit", limit).ToString(CultureInfo.InvariantCulture));
-        Add("offset", search.Integer("offset").ToString(CultureInfo.InvariantCulture));
-        Add("metric_type", search.Text("metricType"));
-        foreach (var pair in parameters?.ToPairs() ?? [])
-        {
-            Add(s_names.GetValueOrDefault(pair.Key, pair.Key), pair.Value);
-        }
-
         return request;
-
-        void Add(string key, string value)
-        {
-            if (value.Length > 0)
-            {
-                request.SearchParams.Add(new KeyValuePair { Key = key, Value = value });
-            }
-        }
     }
 
-    /// <returns>The level, the timestamp that marks Bounded as named, and whether the collection's level applies instead.</returns>
-    public static (ConsistencyLevel Level, ulong Guarantee, bool IsDefault) Consistency(JsonMembers request)
+    private static FieldSchema Field(CollectionSchema schema, JsonMembers search, string name)
     {
-        if (request.Text("consistencyLevel").Length == 0)
-        {
-            return (ConsistencyLevel.Bounded, 0, true);
-        }
-
-        var level = request.RequiredEnum<ConsistencyLevel>("consistencyLevel");
-        return (level, level == ConsistencyLevel.Bounded ? Reading.ReadTimestampResolver.BoundedMark : 0, false);
-    }
-
-    private static FieldSchema Field(CollectionSchema schema, JsonMembers search)
-    {
-        var name = search.Text("annsField");
         var vectors = schema.Fields.Where(f => VectorText.IsVector(f.DataType))
             .Concat(SchemaText.Parts(schema).Where(f => f.DataType == DataType.ArrayOfVector)).ToList();
         return name.Length == 0 && vectors.Count == 1
             ? vectors[0]
             : vectors.Find(f => f.Name == name)
-                ?? throw (name.Length == 0 ? search.Missing("annsField") : search.Unexpected(
-                    "annsField", $"one of {string.Join(", ", vectors.Select(f => f.Name))}"));
+                ?? throw (name.Length == 0 ? search.Missing("annsField") : RestException.Format(
+                    $"{search.Path("annsField")}: expected one of {string.Join(", ", vectors.Select(f => f.Name))}, found '{name}'"));
     }
 
     private static PlaceholderGroup Queries(JsonMembers search, FieldSchema field, CollectionSchema schema)

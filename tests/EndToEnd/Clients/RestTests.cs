@@ -20,7 +20,7 @@ public sealed partial class RestTests
         await using var server = await ServerProcess.HostAsync(folder.Data);
         var commands = example.Groups[1].Value.Replace("127.0.0.1:19530", server.GrpcAddress, StringComparison.Ordinal);
         var (code, output) = await Tools.RunAsync(TimeSpan.FromSeconds(30), "sh", ["-ec", commands]);
-        Assert.Equal((0, example.Groups[2].Value), (code, output));
+        Assert.Equal((0, example.Groups[2].Value), (code, Regex.Replace(output, "[0-9]{18,}", "…")));
         Assert.Empty(server.Complaints());
     }
 

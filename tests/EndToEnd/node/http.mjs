@@ -20,5 +20,14 @@ test('HttpClient creates, fills, searches and compacts a collection', async () =
   const { compactionID } = await call('compactCollection');
   assert.equal((await call('getCompactionState', { compactionID })).state, 'Completed');
   assert.ok((await client.listDatabases()).data.includes('default'));
+  const search = [{ data: [[0, 0]], limit: 4, outputFields: ['source'], ignoreGrowing: false, offset: 0, params: { ef: 9 } }];
+  assert.equal((await call('hybridSearch', { search, rerank: { strategy: 'rrf', params: { k: 5 } }, limit: 1 }))[0].source, 'file0');
+  await call('dropCollection');
+
+  // The client adds a metric and two field names to every creation.
+  const fields = [{ fieldName: 'key', dataType: 'Int64', isPrimary: true }, { fieldName: 'v', dataType: 'FloatVector', elementTypeParams: { dim: 2 } }];
+  const indexParams = [{ fieldName: 'v', indexName: 'v', metricType: 'L2', params: { index_type: 'IVF_FLAT', nlist: 8 } }];
+  await call('createCollection', { schema: { autoId: false, enabledDynamicField: true, fields }, indexParams });
+  assert.equal((await call('describeCollection')).enableDynamicField, true);
   await call('dropCollection');
 });

@@ -16,7 +16,7 @@ public sealed class RestBodyTests(PortServer server) : IClassFixture<PortServer>
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(60) };
 
-    private static IEnumerable<(string Root, string Route, byte[] Body)> Samples =>
+    internal static IEnumerable<(string Root, string Route, byte[] Body)> Samples =>
         from version in new[] { (Root: RestApi.Path, Samples: RestSamples.V2), (Root: RestApi.FirstVersionPath, Samples: RestSamples.V1) }
         from sample in version.Samples
         from route in sample.Routes.Split(' ')

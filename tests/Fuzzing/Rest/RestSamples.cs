@@ -27,7 +27,8 @@ internal static class RestSamples
     private const string Hybrid = """
         "search": [{"annsField": "v", "data": [[1, 2]], "limit": 2, "filter": "n > {n}", "exprParams": {"n": 0}, "params": {"ef": 9}},
           {"annsField": "terms", "data": ["fox"]}, {"annsField": "sparse", "data": [{"indices": [3], "values": [1]}]}],
-        "rerank": {"strategy": "weighted", "params": {"weights": [0.5, 0.2, 0.3], "norm_score": true}}, "limit": 2, "offset": 0
+        "rerank": {"strategy": "weighted", "params": {"weights": [0.5, 0.2, 0.3], "norm_score": true}}, "limit": 2, "offset": 0,
+        "filter": "id > {id}", "exprParams": {"id": 0}
         """;
 
     private const string Config = """
@@ -40,8 +41,8 @@ internal static class RestSamples
     [
         ("databases/create databases/alter databases/alter_properties",
             """ "dbName": "db", "properties": {"database.max.collections": 5} """),
-        ("databases/list databases/describe databases/drop_properties", """ "dbName": "db", "propertyKeys": ["a"] """),
-        ("databases/drop", """ "dbName": "db" """),
+        ("databases/drop_properties", """ "dbName": "db", "propertyKeys": ["a"] """),
+        ("databases/list databases/describe databases/drop", """ "dbName": "db" """),
         ("collections/create", Quick + """
             , "dimension": 2, "idType": "VarChar", "metricType": "L2", "autoID": false, "vectorFieldName": "v", "description": "d",
             "params": {"max_length": 9, "shardsNum": 1, "consistencyLevel": "Strong", "ttlSeconds": 900, "enableDynamicField": true}
@@ -66,23 +67,33 @@ internal static class RestSamples
                 {"fieldName": "e", "dataType": "FloatVector", "elementTypeParams": {"dim": 2}}]}],
               "functions": [{"name": "bm25", "type": "BM25", "inputFieldNames": ["text"], "outputFieldNames": ["terms"]}]}
             """),
-        ("subscriptions/list subscriptions/acknowledge", Rich + """, "subscriptionName": "s", "token": "mm1B2Q" """),
+        ("collections/create", """
+            "collectionName": "described", "collectionID": 1, "autoId": false, "aliases": [], "load": "LoadStateNotLoad", "fields": [
+              {"name": "id", "id": 100, "type": "Int64", "primaryKey": true},
+              {"name": "n", "type": "Int8", "defaultValue": {"Data": {"IntData": 1}}},
+              {"name": "v", "type": "FloatVector", "params": [{"key": "dim", "value": "2"}]}], "partitionNames": ["_default", "p"],
+            "indexes": [{"fieldName": "v", "indexType": "IVF_PQ", "params": {"m": "2"}}], "properties": [{"key": "a", "value": "b"}]
+            """),
+        ("subscriptions/list", Rich),
+        ("subscriptions/acknowledge", Rich + """, "subscriptionName": "s", "token": "mm1B2Q" """),
         ("subscriptions/drop", Rich + """, "subscriptionName": "s" """),
         ("indexes/create", Rich + """
             , "indexParams": [{"fieldName": "v", "indexName": "v", "indexType": "HNSW", "metricType": "L2", "params": {"M": 8}},
               {"fieldName": "half"}, {"fieldName": "bits"}, {"fieldName": "sparse"}, {"fieldName": "terms"}, {"fieldName": "parts[e]"},
               {"fieldName": "doc", "params": {"json_path": "doc['a']", "json_cast_type": "double"}}]
             """),
-        ("indexes/list indexes/describe indexes/alter_properties", Rich + """, "indexName": "v", "properties": {"mmap.enabled": true} """),
+        ("indexes/list", Rich),
+        ("indexes/describe", Rich + """, "indexName": "v" """),
+        ("indexes/alter_properties", Rich + """, "indexName": "v", "properties": {"mmap.enabled": true} """),
         ("indexes/drop_properties", Rich + """, "indexName": "doc/a", "propertyKeys": ["mmap.enabled"] """),
         ("indexes/drop", Rich + """, "indexName": "doc/a" """),
         ("collections/load collections/refresh_load collections/list collections/has collections/describe collections/get_stats", Rich),
         ("entities/insert", Rich + "," + Rows),
         ("entities/upsert", Rich + "," + Rows + """, "partialUpdate": true, "fieldOps": [{"fieldName": "n", "op": "REPLACE"}] """),
-        ("entities/get", Rich + """, "id": [1], "outputFields": ["*"], "partitionNames": ["_default"] """),
+        ("entities/get", Rich + """, "id": [1], "filter": "n > 0", "guaranteeTimestamp": "9", "partitionNames": ["_default"] """),
         ("entities/query", Rich + """
             , "filter": "id in {ids} and doc['a'] != {s}", "exprParams": {"ids": [1], "s": "x"}, "limit": 5, "offset": 0,
-            "outputFields": ["extra", "parts"], "consistencyLevel": "Strong"
+            "outputFields": ["extra", "parts", "at"], "orderByFields": ["n:desc"], "timeFields": "year", "consistencyLevel": "Strong"
             """),
         ("entities/search", Rich + """
             , "annsField": "v", "data": [[1, 2]], "limit": 2, "offset": 0, "groupingField": "doc['a']", "groupSize": 2,
@@ -95,7 +106,8 @@ internal static class RestSamples
         ("entities/search", Rich + """, "annsField": "parts[e]", "data": [[[1, 2]]] """),
         ("entities/hybrid_search entities/advanced_search", Rich + "," + Hybrid),
         ("entities/delete", Rich + """, "filter": "id == {id}", "exprParams": {"id": 7} """),
-        ("collections/flush collections/compact", Quick + """, "isClustering": false """),
+        ("collections/flush partitions/list aliases/list jobs/import/list snapshots/list jobs/snapshot/list", Quick),
+        ("collections/compact", Quick + """, "isClustering": false """),
         ("collections/get_compaction_state", """ "jobID": 1 """),
         ("segments/describe", Quick + """, "segmentIDs": [] """),
         ("collections/alter_properties", Quick + """, "properties": {"collection.ttl.seconds": 900, "timezone": "UTC"} """),
@@ -104,21 +116,23 @@ internal static class RestSamples
             , "schema": {"fieldName": "s", "dataType": "VarChar", "nullable": true, "elementTypeParams": {"max_length": 9}}
             """),
         ("collections/fields/alter_properties", Quick + """, "fieldName": "s", "fieldParams": {"max_length": 20} """),
-        ("partitions/create partitions/list partitions/has partitions/get_stats", Quick + """, "partitionName": "p" """),
+        ("partitions/create partitions/has partitions/get_stats", Quick + """, "partitionName": "p" """),
         ("partitions/load collections/get_load_state partitions/release", Quick + """, "partitionNames": ["p"] """),
         ("partitions/drop", Quick + """, "partitionName": "p" """),
-        ("aliases/create aliases/alter aliases/list aliases/describe aliases/drop", Quick + """, "aliasName": "nick" """),
-        ("jobs/import/create jobs/import/list", Quick + """, "files": [["a.csv"]], "options": {"sep": ";", "timeout": "9s"} """),
+        ("aliases/create aliases/alter aliases/describe aliases/drop", Quick + """, "aliasName": "nick" """),
+        ("jobs/import/create", Quick + """, "files": [["a.csv"]], "options": {"sep": ";", "timeout": "9s"} """),
         ("jobs/import/describe jobs/import/get_progress jobs/snapshot/describe", """ "jobId": "1" """),
-        ("snapshots/create snapshots/list snapshots/describe", Quick + """, "snapshotName": "s", "description": "d" """),
+        ("snapshots/create snapshots/describe", Quick + """, "snapshotName": "s", "description": "d" """),
         ("snapshots/restore", """ "snapshotName": "s", "sourceCollectionName": "quick", "targetCollectionName": "fork" """),
-        ("jobs/snapshot/list snapshots/drop", Quick + """, "snapshotName": "s" """),
-        ("snapshots/create snapshots/pin", Quick + """, "snapshotName": "pinned", "ttlSeconds": 9 """),
+        ("snapshots/drop", Quick + """, "snapshotName": "s" """),
+        ("snapshots/create", Quick + """, "snapshotName": "pinned" """),
+        ("snapshots/pin", Quick + """, "snapshotName": "pinned", "ttlSeconds": 9 """),
         ("snapshots/unpin", """ "pinId": "1" """),
         ("common/run_analyzer", """ "text": ["red foxes"], "analyzerParams": {"type": "english"}, "withDetail": true, "withHash": true """),
-        ("users/create users/list users/describe", """ "userName": "ann", "password": "secret1" """),
+        ("users/list roles/list privilege_groups/list resource_groups/list", """ "dbName": "default" """),
+        ("users/create users/describe", """ "userName": "ann", "password": "secret1" """),
         ("users/update_password", """ "userName": "ann", "description": "d" """),
-        ("roles/create roles/alter roles/list roles/describe", """ "roleName": "reader", "description": "d" """),
+        ("roles/create roles/alter roles/describe", """ "roleName": "reader", "description": "d" """),
         ("users/grant_role users/revoke_role", """ "userName": "ann", "roleName": "reader" """),
         ("users/drop", """ "userName": "ann" """),
         ("roles/grant_privilege roles/revoke_privilege", """
@@ -126,11 +140,12 @@ internal static class RestSamples
             """),
         ("roles/grant_privilege_v2 roles/revoke_privilege_v2", Quick + """, "roleName": "reader", "privilege": "Query" """),
         ("roles/create roles/drop", """ "roleName": "other" """),
-        ("privilege_groups/create privilege_groups/add_privileges_to_group privilege_groups/list "
-            + "privilege_groups/remove_privileges_from_group",
+        ("privilege_groups/create", """ "privilegeGroupName": "g" """),
+        ("privilege_groups/add_privileges_to_group privilege_groups/remove_privileges_from_group",
             """ "privilegeGroupName": "g", "privileges": ["Query"] """),
         ("privilege_groups/drop", """ "privilegeGroupName": "g" """),
-        ("resource_groups/create resource_groups/list resource_groups/describe", """ "name": "rg", "config": """ + Config),
+        ("resource_groups/create", """ "name": "rg", "config": """ + Config),
+        ("resource_groups/describe", """ "name": "rg" """),
         ("resource_groups/alter", """ "resource_groups": {"rg": """ + Config + "}"),
         ("resource_groups/transfer_replica", Quick + """
             , "sourceRgName": "__default_resource_group", "targetRgName": "rg", "replicaNum": 1
@@ -138,8 +153,9 @@ internal static class RestSamples
         ("resource_groups/drop", """ "name": "other" """),
         ("file_resources/add file_resources/remove file_resources/list quotacenter/describe", """ "name": "f" """),
         ("collections/truncate collections/release", Rich),
-        ("collections/alter_function collections/drop_function collections/add_function",
-            Rich + """, "functionName": "bm25", """ + Function),
+        ("collections/alter_function", Rich + """, "functionName": "bm25", """ + Function),
+        ("collections/drop_function", Rich + """, "functionName": "bm25" """),
+        ("collections/add_function", Rich + "," + Function),
         ("collections/rename", Quick + """, "newCollectionName": "renamed", "newDbName": "default" """),
         ("collections/drop", Rich),
     ];

@@ -206,7 +206,7 @@ public sealed class SubscriptionTests(SubscriptionServer server) : IClassFixture
 
         var token = insert.GetProperty("token").GetString();
         await server.PostAsync("subscriptions/acknowledge", new { named.collectionName, named.subscriptionName, token });
-        var listed = Assert.Single((await server.PostAsync("subscriptions/list", named)).EnumerateArray());
+        var listed = Assert.Single((await server.PostAsync("subscriptions/list", new { named.collectionName })).EnumerateArray());
         Assert.Equal(("audit", token), (listed.GetProperty("subscriptionName").GetString(), listed.GetProperty("token").GetString()));
         await SubscriptionServer.UntilAsync(async () => (await server.ClusterAsync()).TryGetProperty("subscribers", out var shown)
             && shown.GetRawText().Contains("""{"collection":"lines","subscription":"audit","connected":1""", StringComparison.Ordinal));

@@ -5,6 +5,7 @@ namespace MiniMilvus.Proxy.Rest.Routes;
 
 /// <summary>
 /// A collection with its load state, aliases and indexes. What the user may not see of those is left empty, with the reason.
+/// <see cref="CollectionCreation"/> accepts the result.
 /// </summary>
 internal static class CollectionDescription
 {
@@ -19,6 +20,8 @@ internal static class CollectionDescription
         var aliases = await TryAsync(() => r.CallAsync(
             r.Service.ListAliases, new ListAliasesRequest { DbName = database, CollectionName = name }));
         var indexes = await TryAsync(() => IndexRoutes.ListAsync(r));
+        var partitions = found.NumPartitions <= 1 ? null : await TryAsync(() => r.CallAsync(
+            r.Service.ShowPartitions, new ShowPartitionsRequest { DbName = database, CollectionName = name }));
         return RestAnswer.Object(
             json =>
             {
@@ -33,17 +36,18 @@ internal static class CollectionDescription
                 json.WriteStartArray("indexes");
                 foreach (var index in indexes ?? [])
                 {
-                    json.WriteStartObject();
-                    json.WriteString("fieldName", index.FieldName);
-                    json.WriteString("indexName", index.IndexName);
-                    json.WriteString("metricType", IndexRoutes.Parameter(index, "metric_type"));
-                    json.WriteEndObject();
+                    IndexText.Write(json, index);
                 }
 
                 json.WriteEndArray();
                 json.WriteString("load", state is null ? "" : WireNames<LoadState>.Of(state.State));
                 json.WriteNumber("shardsNum", found.ShardsNum);
                 json.WriteNumber("partitionsNum", found.NumPartitions);
+                if (partitions is not null)
+                {
+                    SchemaWriter.Texts(json, "partitionNames", partitions.PartitionNames);
+                }
+
                 json.WriteString("consistencyLevel", WireNames<ConsistencyLevel>.Of(found.ConsistencyLevel));
                 json.WriteBoolean("enableDynamicField", found.Schema.EnableDynamicField);
                 SchemaWriter.Pairs(json, "properties", found.Properties);

@@ -15,7 +15,7 @@ internal static class CollectionRoutes
             r.Service.ShowCollections, new ShowCollectionsRequest { DbName = r.Database })).CollectionNames)),
         ("collections/has", async r => Has(await r.CallAsync(
             r.Service.HasCollection, new HasCollectionRequest { DbName = r.Database, CollectionName = r.Collection }))),
-        ("collections/create", r => CollectionCreation.CreateAsync(r)),
+        ("collections/create", r => CollectionCreation.CreateAsync(r, QuickDefaults.Version2)),
         ("collections/describe", r => CollectionDescription.DescribeAsync(r)),
         ("collections/drop", r => r.DoAsync(
             r.Service.DropCollection, new DropCollectionRequest { DbName = r.Database, CollectionName = r.Collection })),
@@ -82,7 +82,7 @@ internal static class CollectionRoutes
     private static ValueTask<RestAnswer> AlterAsync(RestRequest r)
     {
         var request = new AlterCollectionRequest { DbName = r.Database, CollectionName = r.Collection };
-        request.Properties.AddRange(r.Body.Pairs("properties"));
+        request.Properties.AddRange(MemberNames.Properties(r.Body, MemberNames.CollectionProperties));
         return r.DoAsync(r.Service.AlterCollection, request);
     }
 

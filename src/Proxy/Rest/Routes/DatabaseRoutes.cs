@@ -32,14 +32,14 @@ internal static class DatabaseRoutes
     private static ValueTask<RestAnswer> CreateAsync(RestRequest r)
     {
         var request = new CreateDatabaseRequest { DbName = Name(r) };
-        request.Properties.AddRange(r.Body.Pairs("properties"));
+        request.Properties.AddRange(MemberNames.Properties(r.Body, MemberNames.DatabaseProperties));
         return r.DoAsync(r.Service.CreateDatabase, request);
     }
 
     private static ValueTask<RestAnswer> AlterAsync(RestRequest r)
     {
         var request = new AlterDatabaseRequest { DbName = Name(r) };
-        request.Properties.AddRange(r.Body.Pairs("properties"));
+        request.Properties.AddRange(MemberNames.Properties(r.Body, MemberNames.DatabaseProperties));
         return r.DoAsync(r.Service.AlterDatabase, request);
     }
 

@@ -16,10 +16,6 @@ internal static class FieldRoutes
             Schema = SchemaText.Field(r.Body.Object("schema") ?? throw r.Body.Missing("schema")).ToByteString(),
         })),
         ("collections/fields/alter_properties", AlterAsync),
-        ("collections/struct_fields/add", r => r.DoAsync(r.Service.AddCollectionStructField, new AddCollectionStructFieldRequest
-        {
-            DbName = r.Database, CollectionName = r.Collection,
-        })),
         ("collections/add_function", r => r.DoAsync(r.Service.AddCollectionFunction, new AddCollectionFunctionRequest
         {
             DbName = r.Database, CollectionName = r.Collection, FunctionSchema = Function(r),

@@ -31,7 +31,7 @@ internal static class ImportRoutes
             PartitionName = r.Body.Text("partitionName"),
         };
         request.Files.AddRange(groups.SelectMany(g => g));
-        request.Options.AddRange(r.Body.Pairs("options"));
+        request.Options.AddRange(r.Body.Pairs("options", MemberNames.ImportOptions));
         var created = await r.CallAsync((sent, call) => r.Service.ImportAsync(sent, groups, call), request, nameof(r.Service.Import));
         return RestAnswer.Object(json => json.WriteString("jobId", Text(created.Tasks[0])));
     }
@@ -108,7 +108,14 @@ internal static class ImportRoutes
     private static async ValueTask<RestAnswer> ListAsync(RestRequest r)
     {
         var request = new ListImportTasksRequest { DbName = r.Database, CollectionName = r.Body.Text("collectionName") };
+        r.Body.Accept("pageSize"); // pymilvus always asks for pages. As in Milvus, the first one has every job.
+        var isFirstPage = r.Body.Integer("currentPage") <= 1;
         var found = await r.CallAsync(r.Service.ListImportTasks, request);
+        if (!isFirstPage)
+        {
+            found.Tasks.Clear();
+        }
+
         return RestAnswer.Object(json =>
         {
             json.WriteStartArray("records");

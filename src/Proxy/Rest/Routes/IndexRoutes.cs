@@ -1,6 +1,5 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Contracts.Wire.Schema;
 using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
 namespace MiniMilvus.Proxy.Rest.Routes;
@@ -8,7 +7,7 @@ namespace MiniMilvus.Proxy.Rest.Routes;
 /// <summary>Indexes.</summary>
 internal static class IndexRoutes
 {
-    private const int NotFoundCode = 700;
+    public const int NotFoundCode = 700;
 
     public static (string Route, RestHandler Handler)[] All { get; } =
     [
@@ -38,44 +37,19 @@ internal static class IndexRoutes
         }
     }
 
-    public static string Parameter(IndexDescription index, string key) => index.Params.FirstOrDefault(p => p.Key == key)?.Value ?? "";
-
-    /// <param name="fields">Those that an index may be on; null = the server looks.</param>
-    public static IReadOnlyList<CreateIndexRequest> Indexes(RestRequest r, IReadOnlyCollection<FieldSchema>? fields) =>
-        [.. r.Body.Objects("indexParams").Select(i =>
-        {
-            var request = new CreateIndexRequest
-            {
-                DbName = r.Database,
-                CollectionName = r.Collection,
-                FieldName = i.RequiredText("fieldName"),
-                IndexName = i.Text("indexName"),
-            };
-            if (fields?.Any(f => f.Name == request.FieldName) == false)
-            {
-                throw i.Unexpected("fieldName", $"one of {string.Join(", ", fields.Select(f => f.Name))}");
-            }
-
-            Add("index_type", i.Text("indexType"));
-            Add("metric_type", i.Text("metricType"));
-            Add("params", System.Text.Encoding.UTF8.GetString(i.Raw("params").Span));
-            return request;
-
-            void Add(string key, string value)
-            {
-                if (value.Length > 0)
-                {
-                    request.ExtraParams.Add(new KeyValuePair { Key = key, Value = value });
-                }
-            }
-        })];
+    private static string Parameter(IndexDescription index, string key) => index.Params.FirstOrDefault(p => p.Key == key)?.Value ?? "";
 
     private static async ValueTask<RestAnswer> CreateAsync(RestRequest r)
     {
-        var indexes = Indexes(r, null);
+        var indexes = r.Body.Objects("indexParams").Select(index => IndexText.Read(r, index)).ToList();
         if (indexes.Count == 0)
         {
             throw r.Body.Missing("indexParams");
+        }
+
+        if (indexes.Count > 1)
+        {
+            IndexText.Check(await r.SchemaAsync(), indexes);
         }
 
         foreach (var index in indexes)
@@ -88,6 +62,7 @@ internal static class IndexRoutes
 
     private static async ValueTask<RestAnswer> DescribeAsync(RestRequest r)
     {
+        r.Body.Accept("timestamp"); // Progress covers every flushed segment.
         var answer = await r.CallAsync(r.Service.DescribeIndex, new DescribeIndexRequest
         {
             DbName = r.Database, CollectionName = r.Collection, IndexName = r.Body.RequiredText("indexName"),

@@ -1,79 +1,64 @@
-using System.Globalization;
-using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Rest.Rows;
-using MiniMilvus.Proxy.Values;
-using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
 namespace MiniMilvus.Proxy.Rest.Routes;
 
-/// <summary>Queries, by a filter or by keys.</summary>
+/// <summary>Queries, by a filter or by keys. Without a limit they return every match, or fail if there are too many.</summary>
 internal static class ReadRoutes
 {
-    /// <summary>Rows of a query or search that says nothing of its limit.</summary>
-    public const int Limit = 100;
-
-    private const string Count = "count(*)";
+    /// <summary>As in Milvus, the service rejects an empty filter without a limit.</summary>
+    private const string AllRows = "1 == 1";
 
     public static (string Route, RestHandler Handler)[] All { get; } =
     [
-        ("entities/query", QueryAsync),
+        ("entities/query", r => QueryAsync(r, RowFilter.Of(r.Body), r.Body.Texts("partitionNames"))),
         ("entities/get", GetAsync),
     ];
 
-    private static async ValueTask<RestAnswer> QueryAsync(RestRequest r)
-    {
-        var request = Request(r);
-        request.Expr = r.Body.Text("filter");
-        request.ExprTemplateValues.Add(TemplateText.Values(r.Body));
-        if (!(request.OutputFields.Count == 1 && request.OutputFields[0].Trim().Equals(Count, StringComparison.OrdinalIgnoreCase)))
-        {
-            Add("limit", r.Body.Integer("limit", Limit));
-        }
-
-        Add("offset", r.Body.Integer("offset"));
-        return new RowWriter(r.TakesInt64).Rows((await r.CallAsync(r.Service.Query, request)).FieldsData);
-
-        void Add(string key, long value)
-        {
-            if (value != 0)
-            {
-                request.QueryParams.Add(new KeyValuePair { Key = key, Value = value.ToString(CultureInfo.InvariantCulture) });
-            }
-        }
-    }
-
     private static async ValueTask<RestAnswer> GetAsync(RestRequest r)
     {
-        var request = Request(r);
+        var partitions = r.Body.Texts("partitionNames").ToList();
         if (r.Body.Text("partitionName") is { Length: > 0 } partition)
         {
-            request.PartitionNames.Add(partition);
+            partitions.Add(partition);
         }
 
-        (request.Expr, var keys) = KeyFilter.Of(r.Body, await r.KnownSchemaAsync());
-        request.ExprTemplateValues.Add(KeyFilter.Keys, keys);
-        return new RowWriter(r.TakesInt64).Rows((await r.CallAsync(r.Service.Query, request)).FieldsData);
+        var (text, keys) = KeyFilter.Of(r.Body, await r.KnownSchemaAsync());
+        var byKey = new RowFilter(text, new() { [KeyFilter.Keys] = keys });
+        return await QueryAsync(r, byKey.And(RowFilter.Of(r.Body)), partitions);
     }
 
-    private static QueryRequest Request(RestRequest r)
+    private static async ValueTask<RestAnswer> QueryAsync(RestRequest r, RowFilter filter, IEnumerable<string> partitions)
     {
-        var (level, guarantee, isDefault) = SearchText.Consistency(r.Body);
+        var consistency = ReadConsistency.Of(r.Body);
+        var parameters = ReadParameters.OfQuery(r.Body);
         var request = new QueryRequest
         {
             DbName = r.Database,
             CollectionName = r.Collection,
-            ConsistencyLevel = level,
-            GuaranteeTimestamp = guarantee,
-            UseDefaultConsistency = isDefault,
+            Expr = filter.Text,
+            ExprTemplateValues = { filter.Values },
+            OutputFields = { r.Body.Has("outputFields") ? r.Body.Texts("outputFields") : ["*"] },
+            PartitionNames = { partitions },
+            ConsistencyLevel = consistency.Level,
+            GuaranteeTimestamp = consistency.Guarantee,
+            UseDefaultConsistency = consistency.IsDefault,
+            TravelTimestamp = consistency.Travel,
         };
-        request.OutputFields.AddRange(r.Body.Has("outputFields") ? r.Body.Texts("outputFields") : ["*"]);
-        request.PartitionNames.AddRange(r.Body.Texts("partitionNames"));
-        if (r.Body.Text(TimeZones.Key) is { Length: > 0 } zone)
+        var isCount = request.OutputFields is [var only] && QueryHandler.IsCount(only);
+        if (isCount && parameters["offset"] is not null)
         {
-            request.QueryParams.Add(new KeyValuePair { Key = TimeZones.Key, Value = zone });
+            throw r.Body.Unexpected("offset", $"none with {QueryHandler.Count}");
         }
 
-        return request;
+        // A count is a single row, which fits any limit. Programs written for Milvus send one to override its default.
+        request.QueryParams.AddRange(parameters.ToPairs().Where(pair => !isCount || pair.Key != "limit"));
+        if (!isCount && parameters["limit"] is null or "-1" && string.IsNullOrWhiteSpace(filter.Text))
+        {
+            request.Expr = AllRows;
+        }
+
+        return new RowWriter(r.TakesInt64).Rows((await r.CallAsync(r.Service.Query, request)).FieldsData);
     }
 }

@@ -1,16 +1,16 @@
 using System.Globalization;
-using System.Text;
-using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Proxy.Rest.Rows;
-using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
 namespace MiniMilvus.Proxy.Rest.Routes;
 
 /// <summary>Searches of one vector field, and hybrid ones.</summary>
 internal static class SearchRoutes
 {
+    /// <summary>The top-level filter is copied into every search before the service applies its limits.</summary>
+    private const int SharedFilterBytesMax = 16 << 20;
+
     public static (string Route, RestHandler Handler)[] All { get; } =
     [
         ("entities/search", SearchAsync),
@@ -21,65 +21,85 @@ internal static class SearchRoutes
     private static async ValueTask<RestAnswer> SearchAsync(RestRequest r)
     {
         var schema = await r.KnownSchemaAsync();
-        var request = SearchText.Search(r, r.Body, schema, r.Body.Object("searchParams"), ReadRoutes.Limit);
+        var request = SearchText.Search(r, r.Body, schema, ReadParameters.OfSearch(r.Body, SearchText.DefaultLimit));
+        var consistency = ReadConsistency.Of(r.Body);
+        request.ConsistencyLevel = consistency.Level;
+        request.GuaranteeTimestamp = consistency.Guarantee;
+        request.UseDefaultConsistency = consistency.IsDefault;
+        request.TravelTimestamp = consistency.Travel;
         request.FunctionScore = SchemaText.Score(r.Body);
-        AddGroups(request.SearchParams, r.Body);
+        SetFilter(request, RowFilter.Of(r.Body));
         return Answer(r, await r.CallAsync(r.Service.Search, request), schema);
     }
 
     private static async ValueTask<RestAnswer> HybridAsync(RestRequest r)
     {
         var schema = await r.KnownSchemaAsync();
-        var limit = r.Body.Integer("limit", ReadRoutes.Limit);
-        var (level, guarantee, isDefault) = SearchText.Consistency(r.Body);
+        var consistency = ReadConsistency.Of(r.Body);
+        var ranking = ReadParameters.OfRanking(r.Body);
         var request = new HybridSearchRequest
         {
             DbName = r.Database,
             CollectionName = r.Collection,
-            ConsistencyLevel = level,
-            GuaranteeTimestamp = guarantee,
-            UseDefaultConsistency = isDefault,
+            ConsistencyLevel = consistency.Level,
+            GuaranteeTimestamp = consistency.Guarantee,
+            UseDefaultConsistency = consistency.IsDefault,
+            TravelTimestamp = consistency.Travel,
             FunctionScore = SchemaText.Score(r.Body),
+            OutputFields = { r.Body.Texts("outputFields") },
+            PartitionNames = { r.Body.Texts("partitionNames") },
+            RankParams = { ranking.ToPairs() },
         };
-        request.OutputFields.AddRange(r.Body.Texts("outputFields"));
-        request.PartitionNames.AddRange(r.Body.Texts("partitionNames"));
-        request.Requests.AddRange(r.Body.Objects("search").Select(part =>
-            SearchText.Search(r, part, schema, part.Object("params") ?? part.Object("searchParams"), limit)));
-        var rerank = r.Body.Object("rerank");
-        Add("strategy", rerank?.Text("strategy") ?? "");
-        Add("params", rerank is null ? "" : Encoding.UTF8.GetString(rerank.Raw("params").Span));
-        Add("limit", limit.ToString(CultureInfo.InvariantCulture));
-        Add("offset", r.Body.Integer("offset").ToString(CultureInfo.InvariantCulture));
-        AddGroups(request.RankParams, r.Body);
-        return Answer(r, await r.CallAsync(r.Service.HybridSearch, request), schema);
-
-        void Add(string key, string value)
+        if ((ranking["strategy"] ?? ranking["k"]) is not null && request.FunctionScore?.Functions.All(IsBoost) == false)
         {
-            if (value.Length > 0)
-            {
-                request.RankParams.Add(new KeyValuePair { Key = key, Value = value });
-            }
+            throw RestException.Conflict("rerank", "functionScore");
         }
+
+        var filter = RowFilter.Of(r.Body);
+        var searches = r.Body.Objects("search");
+        var filterBytes = (long)searches.Count * (r.Body.Raw("filter").Length + r.Body.Raw("exprParams").Length);
+        if (filterBytes > SharedFilterBytesMax)
+        {
+            throw RestException.Invalid($"filter: expected at most {SharedFilterBytesMax} bytes in all searches, found {filterBytes}");
+        }
+
+        var partitions = request.PartitionNames.ToHashSet();
+        foreach (var search in searches)
+        {
+            var part = SearchText.Search(r, search, schema, ParametersOfPart(search, ranking));
+            SetFilter(part, filter.And(RowFilter.Of(search)));
+            if (partitions.Count > 0 && !partitions.IsSupersetOf(part.PartitionNames))
+            {
+                throw search.Unexpected("partitionNames", "only partitions that partitionNames at the top level has too");
+            }
+
+            request.OutputFields.AddRange(part.OutputFields);
+            request.Requests.Add(part);
+        }
+
+        return Answer(r, await r.CallAsync(r.Service.HybridSearch, request), schema);
     }
 
-    private static void AddGroups(ICollection<KeyValuePair> to, JsonMembers request)
+    /// <summary>A search without a limit finds enough rows for the requested page. The offset applies only to the merged ranking.</summary>
+    private static ParameterList ParametersOfPart(JsonMembers search, ParameterList ranking)
     {
-        if (request.Text("groupingField").Length == 0)
-        {
-            return;
-        }
+        var parameters = ReadParameters.OfSearch(search, Integer(ranking["limit"]) + Integer(ranking["offset"]));
+        return parameters["offset"] is null or "0" || parameters["offset"] == ranking["offset"]
+            ? parameters
+            : throw RestException.Invalid(
+                $"member '{search.Path("offset")}' cannot be applied to one search; did you mean offset at the top level?");
 
-        foreach (var (name, key) in new[]
-        {
-            ("groupingField", "group_by_field"), ("groupSize", "group_size"), ("strictGroupSize", "strict_group_size"),
-        })
-        {
-            // Go clients send 0 for a group size that is not set.
-            if (request.Raw(name) is { IsEmpty: false } json && !json.Span.SequenceEqual("0"u8))
-            {
-                to.Add(new KeyValuePair { Key = key, Value = JsonText.TextOf(json.Span) });
-            }
-        }
+        // The service rejects what is no integer.
+        static long Integer(string? text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
+    }
+
+    private static bool IsBoost(FunctionSchema function) =>
+        function.Params.Any(p => p.Key == "reranker" && p.Value.Equals("boost", StringComparison.OrdinalIgnoreCase));
+
+    private static void SetFilter(SearchRequest request, RowFilter filter)
+    {
+        request.Dsl = filter.Text;
+        request.ExprTemplateValues.Add(filter.Values);
     }
 
     private static RestAnswer Answer(RestRequest r, SearchResults found, CollectionSchema schema) =>

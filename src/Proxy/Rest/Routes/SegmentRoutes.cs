@@ -12,6 +12,7 @@ internal static class SegmentRoutes
 
     private static async ValueTask<RestAnswer> DescribeAsync(RestRequest r)
     {
+        var ids = r.Body.Ids("segmentIDs").Distinct().ToList();
         var name = r.Body.Has("collectionName") ? r.Collection
             : r.Body.Has("collectionID") ? (await r.CallAsync(r.Service.DescribeCollection, new DescribeCollectionRequest
             {
@@ -22,7 +23,6 @@ internal static class SegmentRoutes
         {
             DbName = r.Database, CollectionName = name,
         })).Infos;
-        var ids = r.Body.Ids("segmentIDs").Distinct().ToList();
         var segments = ids.Count == 0 ? [.. all] : ids.ConvertAll(id => all.FirstOrDefault(s => s.SegmentID == id)
             ?? throw new RestException(NotFoundCode, $"segment not found[collection={name}][segment={id}]"));
         return RestAnswer.Object(json =>

@@ -30,7 +30,7 @@ internal static class SubscriptionRoutes
         ("subscriptions/list", ListAsync),
     ];
 
-    public static RestRoute Stream { get; } = new(HttpMethods.Post, r => new(RestAnswer.Streamed(http => SubscribeAsync(r, http))));
+    public static RestRoute Stream { get; } = new(HttpMethods.Post, Subscribe);
 
     private static SubscriptionGrpcService Service(RestRequest r) =>
         r.Service.Subscriptions ?? throw new RestException(StatusMapper.NotSupportedCode, "this proxy does not serve subscriptions");
@@ -58,17 +58,24 @@ internal static class SubscriptionRoutes
         });
     }
 
-    /// <summary>The request timeout does not apply. Every failure of the stream is a last line with the op "error".</summary>
-    private static async Task SubscribeAsync(RestRequest r, HttpContext http)
+    private static ValueTask<RestAnswer> Subscribe(RestRequest r)
     {
         var request = new SubscribeRequest { DbName = r.Database, CollectionName = r.Collection, Subscription = r.Body.Text(Name) };
+        var from = r.Body.Text("from", "now");
+        r.RequireWhole();
+        return new(RestAnswer.Streamed(http => SubscribeAsync(r, request, from, http)));
+    }
+
+    /// <summary>The request timeout does not apply. Every failure of the stream is a last line with the op "error".</summary>
+    private static async Task SubscribeAsync(RestRequest r, SubscribeRequest request, string from, HttpContext http)
+    {
         var (body, takesInt64) = (http.Response.BodyWriter, r.TakesInt64);
         http.Response.ContentType = "application/x-ndjson";
         http.Response.Headers.XContentTypeOptions = "nosniff";
         http.Response.Headers["X-Accel-Buffering"] = "no"; // By default, nginx holds events back until its buffer is full.
         try
         {
-            SubscriptionText.SetStart(request, r.Body.Text("from", "now"));
+            SubscriptionText.SetStart(request, from);
             await Service(r).SubscribeAsync(
                 request, WriteAsync, change => SubscriptionText.LineBytes(change, takesInt64),
                 new RpcContext("Subscribe", http, http.RequestAborted));

@@ -1,3 +1,5 @@
+using Google.Protobuf;
+using Grpc.Core;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Proxy.Errors;
 
@@ -8,10 +10,24 @@ internal static class UnimplementedRoutes
 {
     public static (string Route, RestHandler Handler)[] All { get; } =
     [
-        ("file_resources/add", r => r.DoAsync(r.Service.AddFileResource, new AddFileResourceRequest())),
-        ("file_resources/remove", r => r.DoAsync(r.Service.RemoveFileResource, new RemoveFileResourceRequest())),
-        ("file_resources/list", r => r.DoAsync(r.Service.ListFileResources, new ListFileResourcesRequest())),
+        ("collections/struct_fields/add", r => RejectAsync(r, r.Service.AddCollectionStructField, new AddCollectionStructFieldRequest
+        {
+            DbName = r.Database, CollectionName = r.Collection,
+        })),
+        ("file_resources/add", r => RejectAsync(r, r.Service.AddFileResource, new AddFileResourceRequest())),
+        ("file_resources/remove", r => RejectAsync(r, r.Service.RemoveFileResource, new RemoveFileResourceRequest())),
+        ("file_resources/list", r => RejectAsync(r, r.Service.ListFileResources, new ListFileResourcesRequest())),
         ("quotacenter/describe", _ => throw new RestException(
             StatusMapper.NotSupportedCode, "quotacenter/describe is not supported: this server has no quota center")),
     ];
+
+    /// <summary>The service rejects the call whatever its members are, and its reason is the more useful one.</summary>
+    private static ValueTask<RestAnswer> RejectAsync<TRequest, TResponse>(
+        RestRequest r, UnaryServerMethod<TRequest, TResponse> rpc, TRequest request)
+        where TRequest : class, IMessage
+        where TResponse : class, IMessage
+    {
+        r.Body.Accept(r.Body.Names);
+        return r.DoAsync(rpc, request);
+    }
 }

@@ -27,13 +27,9 @@ internal static class V1Routes
 
     private static ValueTask<RestAnswer> CreateAsync(RestRequest r)
     {
-        var body = r.Body;
-        body.Set("autoID", "true"u8);
-        body.SetText("metricType", body.Text("metricType", "L2"));
-        body.SetText("primaryFieldName", body.Text("primaryField", "id"));
-        body.SetText("vectorFieldName", body.Text("vectorField", "vector"));
-        body.Set("params", body.Flag("enableDynamicField", absent: true) ? "{}"u8 : """{"enableDynamicField":false}"""u8);
-        return CollectionCreation.CreateAsync(r, indexName: "vector_idx");
+        r.Body.Adopt("primaryFieldName", r.Body, "primaryField");
+        r.Body.Adopt("vectorFieldName", r.Body, "vectorField");
+        return CollectionCreation.CreateAsync(r, new QuickDefaults(IsAutoId: true, Metric: "L2", IndexName: "vector_idx"));
     }
 
     /// <summary>Version 2 drops what is not there without a word.</summary>
@@ -63,12 +59,18 @@ internal static class V1Routes
     private static ValueTask<RestAnswer> SearchAsync(RestRequest r)
     {
         var body = r.Body;
-        body.Set("data", body.Has("vector") ? [(byte)'[', .. body.Raw("vector").Span, (byte)']'] : throw body.Missing("vector"));
-        if (body.Object("params") is not null)
+        if (!body.Has("vector"))
         {
-            body.Set("searchParams", [.. """{"params":"""u8, .. body.Raw("params").Span, (byte)'}']);
+            throw body.Missing("vector");
         }
 
+        if (!body.Peek("data").IsEmpty)
+        {
+            throw RestException.Conflict("vector", "data");
+        }
+
+        _ = body.Map("params"); // Reports a malformed value before the collection is looked up.
+        body.Set("data", [(byte)'[', .. body.Raw("vector").Span, (byte)']']);
         return HandOn(r, "entities/search");
     }
 }

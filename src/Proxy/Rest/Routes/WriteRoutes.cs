@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
@@ -23,13 +24,14 @@ internal static class WriteRoutes
         }
 
         var empty = new InsertRequest { DbName = r.Database, CollectionName = r.Collection, PartitionName = r.Body.Text("partitionName") };
+        _ = r.Body.Raw("data"); // The repeat of a keyed request may be sent before its rows are read.
         var result = await r.WriteAsync(r.Service.Insert, empty, (request, schema, timestamp) =>
         {
             (var columns, request.NumRows) = RowReader.Read(r.Body, schema);
             request.FieldsData.AddRange(columns);
             request.SchemaTimestamp = timestamp;
         });
-        return Written(r, "insertCount", result.InsertCnt, "insertIds", result.IDs);
+        return Written(r, "insertCount", result.InsertCnt, "insertIds", result);
     }
 
     private static async ValueTask<RestAnswer> UpsertAsync(RestRequest r)
@@ -57,7 +59,7 @@ internal static class WriteRoutes
             request.FieldsData.AddRange(columns);
             request.SchemaTimestamp = timestamp;
         });
-        return Written(r, "upsertCount", result.UpsertCnt, "upsertIds", result.IDs, empty.HasReplaceFilter ? result.DeleteCnt : null);
+        return Written(r, "upsertCount", result.UpsertCnt, "upsertIds", result, empty.HasReplaceFilter ? result.DeleteCnt : null);
     }
 
     private static FieldPartialUpdateOp Operation(JsonMembers json)
@@ -94,11 +96,11 @@ internal static class WriteRoutes
             throw r.Body.Missing("filter");
         }
 
-        return RestAnswer.Object(json => json.WriteNumber("deleteCount", result.DeleteCnt), NoCost);
+        return RestAnswer.Object(json => json.WriteNumber("deleteCount", result.DeleteCnt), json => WriteTrailer(json, result));
     }
 
     private static RestAnswer Written(
-        RestRequest r, string count, long rows, string ids, IDs keys, long? deleted = null) => RestAnswer.Object(
+        RestRequest r, string count, long rows, string ids, MutationResult result, long? deleted = null) => RestAnswer.Object(
         json =>
         {
             json.WriteNumber(count, rows);
@@ -108,9 +110,12 @@ internal static class WriteRoutes
             }
 
             json.WritePropertyName(ids);
-            new RowWriter(r.TakesInt64).WriteKeys(json, keys);
-        }, NoCost);
+            new RowWriter(r.TakesInt64).WriteKeys(json, result.IDs);
+        }, json => WriteTrailer(json, result));
 
-    /// <summary>Milvus's cloud has a price there.</summary>
-    private static void NoCost(Utf8JsonWriter json) => json.WriteNumber("cost", 0);
+    private static void WriteTrailer(Utf8JsonWriter json, MutationResult result)
+    {
+        json.WriteNumber("cost", 0); // Milvus's cloud has a price there.
+        json.WriteString("timestamp", result.Timestamp.ToString(CultureInfo.InvariantCulture)); // JavaScript would round a number.
+    }
 }
