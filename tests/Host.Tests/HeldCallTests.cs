@@ -61,12 +61,18 @@ public sealed class HeldCallTests : IDisposable
         var rest = _http.SendAsync(new(HttpMethod.Post, $"http://127.0.0.1:{_options.GrpcPort}/v2/vectordb/collections/list")
         {
             Content = new StringContent("{}", Encoding.UTF8, "application/json"),
+            Headers = { { "Request-Timeout", "120" } },
         });
         Assert.Equal(HealthCheckResponse.Types.ServingStatus.NotServing, (await health.CheckAsync(new())).Status);
         var unhealthy = await Assert.ThrowsAsync<RpcException>(async () => await client.CheckHealthAsync(new()));
         Assert.Equal(StatusCode.Unavailable, unhealthy.StatusCode);
         using var readiness = await _http.GetAsync(new Uri($"http://127.0.0.1:{_options.HttpPort}/healthz"));
         Assert.Equal((HttpStatusCode.ServiceUnavailable, "starting"), (readiness.StatusCode, await readiness.Content.ReadAsStringAsync()));
+        using var impatient = await _http.SendAsync(new(HttpMethod.Get, $"http://127.0.0.1:{_options.GrpcPort}/v1/vector/collections")
+        {
+            Headers = { { "Request-Timeout", "0.05" } },
+        });
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, impatient.StatusCode);
         Assert.False(held.IsCompleted || rest.IsCompleted);
         resumed.SetResult();
 

@@ -31,11 +31,21 @@ internal sealed class HeldCalls(TimeProvider time)
 
     private async Task HoldAsync(HttpContext context, RequestDelegate next)
     {
-        await Task.WhenAny(_hasStarted.Task.WaitAsync(HostLimits.LoadTime, time, context.RequestAborted));
+        var began = time.GetTimestamp();
+        var timeout = IsRest(context) ? RestApi.TimeoutOf(context.Request) : TimeSpan.MaxValue; // gRPC enforces its own deadline.
+        var wait = timeout < HostLimits.LoadTime ? timeout : HostLimits.LoadTime;
+        await Task.WhenAny(_hasStarted.Task.WaitAsync(wait, time, context.RequestAborted));
         var hasEnded = _hasStarted.Task.IsCompleted;
-        var reason = $"the server at {context.Request.Host} {(hasEnded ? "failed to start" : "is starting")}";
-        if (hasEnded && await _hasStarted.Task && !context.RequestAborted.IsCancellationRequested)
+        var hasStarted = hasEnded && await _hasStarted.Task;
+        var remaining = timeout - time.GetElapsedTime(began);
+        var reason = $"the server at {context.Request.Host} {(hasEnded && !hasStarted ? "failed to start" : "is starting")}";
+        if (hasStarted && remaining > TimeSpan.Zero && !context.RequestAborted.IsCancellationRequested)
         {
+            if (IsRest(context))
+            {
+                RestApi.SetTimeout(context.Request, remaining);
+            }
+
             await next(context);
         }
         else if (IsRest(context))
