@@ -25,7 +25,7 @@ public sealed class NodeIteratorTests
         Ok(await world.Service.AlterAlias(new() { CollectionName = "new", Alias = "live" }, world.Call()));
 
         await IterateAsync(3);
-        Assert.Equal(StatusCode.FailedPrecondition, (await Assert.ThrowsAsync<RpcException>(() => NextAsync(after))).StatusCode);
+        Assert.Equal(StatusCode.InvalidArgument, (await Assert.ThrowsAsync<RpcException>(() => NextAsync(after))).StatusCode);
 
         async Task<long> IterateAsync(int pages)
         {

@@ -17,7 +17,7 @@ namespace MiniMilvus.Proxy.Query;
 //
 // Each answer determines the filter of the next request, so the proxy can recognize that request and knows which collection it continues.
 
-/// <summary>Fails a query iterator of the Node SDK whose name or alias has moved to another collection since its previous request.</summary>
+/// <summary>Fails a query iterator of the Node SDK whose name has moved to another collection since its previous request.</summary>
 internal sealed class NodeIterators
 {
     private const int CursorsMax = 4096;
@@ -29,9 +29,16 @@ internal sealed class NodeIterators
 
     public static bool IsClient(string userAgent) => userAgent.Contains("grpc-node", StringComparison.Ordinal);
 
-    /// <exception cref="RpcException">The SDK would take an error in the response for the end of the rows.</exception>
+    /// <exception cref="RpcException">
+    /// InvalidArgument, which the SDK does not retry. It would take an error in the response for the end of the rows.
+    /// </exception>
     public void RequireSame(CollectionRecord collection, QueryRequest request)
     {
+        if (request.QueryParams.All(parameter => parameter.Key != "limit"))
+        {
+            return;
+        }
+
         var hash = Hash(collection, request, request.Expr);
         lock (_lock)
         {
@@ -41,10 +48,10 @@ internal sealed class NodeIterators
                 return;
             }
 
-            _cursors.Remove(expected[0]);
+            _cursors.Remove(expected[0]); // An abandoned iterator must not fail an equal query more than once.
         }
 
-        throw new RpcException(new Status(StatusCode.FailedPrecondition,
+        throw new RpcException(new Status(StatusCode.InvalidArgument,
             $"query iterator: '{request.CollectionName}' has moved to another collection since the iterator began; start it again"));
     }
 
