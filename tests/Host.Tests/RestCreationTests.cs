@@ -25,7 +25,8 @@ public sealed class RestCreationTests(RestServer server) : IClassFixture<RestSer
           {'fieldName': 'doc', 'dataType': 'JSON', 'nullable': true},
           {'fieldName': 'at', 'dataType': 'Timestamptz', 'defaultValue': '2026-01-01T00:00:00.000001Z'},
           {'fieldName': 'place', 'dataType': 'Geometry', 'defaultValue': 'POINT (1 2)'},
-          {'fieldName': 'tags', 'dataType': 'Array', 'elementDataType': 'VarChar', 'elementTypeParams': {'max_capacity': 3, 'max_length': 9}},
+          {'fieldName': 'tags', 'dataType': 'Array', 'elementDataType': 'VarChar',
+            'elementTypeParams': {'max_capacity': 3, 'max_length': 9}},
           {'fieldName': 'v', 'dataType': 'FloatVector', 'elementTypeParams': {'dim': 4}},
           {'fieldName': 'half', 'dataType': 'Float16Vector', 'nullable': true, 'elementTypeParams': {'dim': 2}},
           {'fieldName': 'brain', 'dataType': 'BFloat16Vector', 'elementTypeParams': {'dim': 2}},
@@ -109,6 +110,16 @@ public sealed class RestCreationTests(RestServer server) : IClassFixture<RestSer
         var answer = await server.AskAsync("collections/create", Body("rejected", members));
         Assert.Contains(words, answer.GetProperty("message").GetString(), StringComparison.Ordinal);
         Assert.Equal("""{"has":false}""", await server.TextAsync("collections/has", """{"collectionName": "rejected"}"""));
+    }
+
+    [Theory]
+    [InlineData("'consistencyLevel': 'Bounded'", "consistency_level"), InlineData("'ttlSeconds': 6", "collection.ttl.seconds")]
+    public async Task Repeated_creation_with_another_setting_is_rejected(string members, string property)
+    {
+        await DoAsync("collections/create", "repeated", "'dimension': 2, 'consistencyLevel': 'Strong', 'ttlSeconds': 5");
+        await DoAsync("collections/create", "repeated", "'dimension': 2");
+        var answer = await server.AskAsync("collections/create", Body("repeated", $"'dimension': 2, {members}"));
+        Assert.Contains($"another value of {property}", answer.GetProperty("message").GetString(), StringComparison.Ordinal);
     }
 
     private static string Body(string name, string members) => $"{{'collectionName': '{name}', {members}}}".Replace('\'', '"');

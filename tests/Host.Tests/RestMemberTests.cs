@@ -16,7 +16,8 @@ public sealed class RestMemberTests(RestServer server) : IClassFixture<RestServe
             return;
         }
 
-        await DoAsync("collections/create", "'dimension': 2, 'metricType': 'L2', 'partitionNames': ['p']");
+        await DoAsync("collections/create", "'dimension': 2, 'metricType': 'L2'");
+        await DoAsync("partitions/create", "'partitionName': 'p'");
         await DoAsync("entities/insert", $"'data': [{Rows(1, 2)}]");
         await DoAsync("entities/insert", $"'data': [{Rows(3, 2)}], 'partitionName': 'p'");
     }
@@ -50,6 +51,7 @@ public sealed class RestMemberTests(RestServer server) : IClassFixture<RestServe
     [InlineData("search", Near + ", 'searchParams': {'params': {'filter': 'id > 1'}}", "did you mean filter at the top level?")]
     [InlineData("search", Near + ", 'searchParams': {'radius': 5, 'rangeFilter': 1}", "did you mean searchParams.range_filter?")]
     [InlineData("search", Near + ", 'searchParams': {'radius': 5}, 'params': {'radius': 9}", "'searchParams.radius' and 'params.radius'")]
+    [InlineData("search", Near + ", 'radius': 5", "did you mean searchParams.radius?")]
     [InlineData("search", Near + ", 'groupSize': 2", "'groupSize'")]
     [InlineData("query", "'partitionName': 'p'", "did you mean partitionNames?")]
     [InlineData("query", "'expr': 'id > 1'", "did you mean filter?")]

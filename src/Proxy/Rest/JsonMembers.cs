@@ -181,7 +181,7 @@ internal sealed class JsonMembers
     /// <summary>Null when absent.</summary>
     public JsonMembers? Object(string name) => Raw(name) is { IsEmpty: false } json ? Child(json, Path(name)) : null;
 
-    /// <summary>An object whose keys are case-sensitive, such as <c>M</c> and <c>m</c> of an index. It may be quoted, as over gRPC.</summary>
+    /// <summary>An object with case-sensitive keys, such as M and m of an index. It may be quoted, as over gRPC.</summary>
     public JsonMembers? Map(string name)
     {
         var json = Raw(name);

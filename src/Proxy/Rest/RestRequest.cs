@@ -199,7 +199,7 @@ internal sealed class RestRequest(
     private ValueTask<DescribeCollectionResponse> DescribeAsync() =>
         SendAsync(service.DescribeCollection, Description, nameof(service.DescribeCollection));
 
-    private ValueTask<DescribeCollectionResponse> DescribeKnownAsync() =>
+    public ValueTask<DescribeCollectionResponse> DescribeKnownAsync() =>
         SendAsync(service.DescribeKnownCollection, Description, nameof(service.DescribeCollection));
 
     private DescribeCollectionRequest Description => new() { DbName = Database, CollectionName = Collection };

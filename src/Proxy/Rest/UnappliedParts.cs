@@ -95,6 +95,11 @@ internal static class UnappliedParts
             return $"did you mean {meant}?";
         }
 
+        if (members.Known.Contains("searchParams") && MemberNames.SearchParameters.Contains(name))
+        {
+            return $"did you mean {members.Path("searchParams")}.{name}?";
+        }
+
         var expected = string.Join(", ", members.Known.Order(StringComparer.OrdinalIgnoreCase));
         return expected.Length > 0 ? $"expected one of {expected}" : "remove it";
     }

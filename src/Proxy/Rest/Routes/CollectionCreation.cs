@@ -1,5 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
+using Microsoft.AspNetCore.Http;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
@@ -7,6 +8,7 @@ using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Import.Rows;
 using MiniMilvus.Proxy.Ddl;
+using MiniMilvus.Proxy.Errors;
 using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
 namespace MiniMilvus.Proxy.Rest.Routes;
@@ -43,16 +45,17 @@ internal static class CollectionCreation
         var isQuick = declared is null || declared.Items("fields").Count == 0;
         var schema = isQuick ? QuickSchema(body) : SchemaText.Collection(declared!);
         ApplySettings(schema, body, isQuick, defaults);
-        var partitions = body.Texts("partitionNames").Distinct().Where(partition => partition != CollectionRecord.DefaultPartition).ToList();
+        List<string> partitions = isDescription ? [.. body.Texts("partitionNames").Except([CollectionRecord.DefaultPartition])] : [];
         var request = Request(r, schema, partitions.Count);
         var indexes = Indexes(r, schema, isQuick ? defaults : null);
         var isLoaded = CheckIndexes(body, schema, indexes, isDescription);
 
         await r.CallAsync(r.Service.CreateCollection, request);
+        await RequireSettingsAsync(r, request);
         foreach (var partition in partitions)
         {
-            await r.CallAsync(
-                r.Service.CreatePartition, new CreatePartitionRequest { DbName = database, CollectionName = name, PartitionName = partition });
+            var creation = new CreatePartitionRequest { DbName = database, CollectionName = name, PartitionName = partition };
+            await r.CallAsync(r.Service.CreatePartition, creation);
         }
 
         foreach (var index in indexes)
@@ -178,11 +181,13 @@ internal static class CollectionCreation
         var partitions = Number(body, "partitionsNum", 0);
         if (schema.Fields.Any(f => f.IsPartitionKey))
         {
-            request.NumPartitions = namedPartitions == 0 ? partitions : throw body.Unexpected("partitionNames", "none with a partition key");
+            request.NumPartitions = namedPartitions == 0
+                ? partitions
+                : throw body.Unexpected("partitionNames", "none with a partition key");
         }
         else if (partitions != 0 && partitions != namedPartitions + 1)
         {
-            throw body.Unexpected("partitionsNum", $"a partition key, or {namedPartitions + 1} for the default one and partitionNames");
+            throw body.Unexpected("partitionsNum", $"a partition key, or the number of partitions, {namedPartitions + 1}");
         }
 
         return request;
@@ -208,7 +213,10 @@ internal static class CollectionCreation
         var dense = schema.Fields.Where(f => VectorText.BitsOf(f.DataType) is not null).Select(f => f.Name).ToList();
         if (quick is not null && !indexes.Exists(index => dense.Contains(index.FieldName)))
         {
-            indexes.Insert(0, new() { DbName = r.Database, CollectionName = r.Collection, FieldName = dense[0], IndexName = quick.IndexName });
+            indexes.Insert(0, new CreateIndexRequest
+            {
+                DbName = r.Database, CollectionName = r.Collection, FieldName = dense[0], IndexName = quick.IndexName,
+            });
         }
 
         // The Node SDK always sends the default metric, so that one contradicts no index.
@@ -253,6 +261,36 @@ internal static class CollectionCreation
 
         return unindexed.Count == 0 ? true : throw new RestException(IndexRoutes.NotFoundCode,
             $"indexParams: there is no vector index on field: [{string.Join(' ', unindexed)}]; add one, or create all indexes afterwards");
+    }
+
+    /// <summary>The service succeeds without a change if the collection exists with the same schema, whatever its settings are.</summary>
+    private static async ValueTask RequireSettingsAsync(RestRequest r, CreateCollectionRequest request)
+    {
+        var hasLevel = r.Body.Has("consistencyLevel");
+        if (!hasLevel && request.Properties.Count == 0)
+        {
+            return;
+        }
+
+        DescribeCollectionResponse found;
+        try
+        {
+            found = await r.DescribeKnownAsync();
+        }
+        catch (RestException e) when (e.HttpStatus == StatusCodes.Status403Forbidden || e.Code == StatusMapper.CollectionNotFoundCode)
+        {
+            return; // A user may create a collection without the privilege to describe it.
+        }
+
+        var stored = found.Properties.ToDictionary();
+        var property = request.Properties
+            .FirstOrDefault(p => !p.Value.Equals(stored.GetValueOrDefault(p.Key), StringComparison.OrdinalIgnoreCase));
+        var different = hasLevel && found.ConsistencyLevel != request.ConsistencyLevel ? "consistency_level" : property?.Key;
+        if (different is not null)
+        {
+            throw RestException.Invalid($"collection '{request.CollectionName}' already exists with another value of {different}; "
+                + "change that property with collections/alter_properties");
+        }
     }
 
     /// <summary>Milvus also accepts the values in <c>params</c> as strings.</summary>
