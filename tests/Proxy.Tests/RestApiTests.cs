@@ -63,6 +63,23 @@ public sealed class RestApiTests
         Assert.Equal([false, true], guarantees.Select(guarantee => guarantee.Value >= written));
     }
 
+    [Theory]
+    [InlineData("entities/query", """ "filter": "id > 0" """)]
+    [InlineData("entities/search", """ "data": [[1, 1]] """)]
+    [InlineData("entities/hybrid_search", """ "search": [{"data": [[1, 1]]}] """)]
+    public async Task Read_waits_for_a_timestamp_that_this_proxy_has_not_seen(string route, string members)
+    {
+        await using var world = new Harness();
+        await world.LoadedAsync(Wire.Create("c"));
+        var elsewhere = (await world.Coordinator.AllocateTimestampsAsync(1, default)).First;
+
+        var body = $$"""{"collectionName": "c", "guaranteeTimestamp": "{{elsewhere.Value}}", {{members}}}""";
+        Assert.Equal((200, 0), Code(await AskAsync(world, route, body)));
+
+        var guarantees = world.Node.Searches.Select(s => s.Guarantee).Concat(world.Node.Retrieves.Select(r => r.Guarantee));
+        Assert.True(guarantees.Single() >= elsewhere);
+    }
+
     [Fact]
     public async Task New_collection_is_Strong()
     {
