@@ -45,36 +45,69 @@ public sealed class TextAnalyzerTests
     public void A_phrase_is_found_where_its_words_are_near_enough(string phrase, long slop, string text, bool expected) =>
         Assert.Equal(expected, TextQuery.Phrase(TextAnalyzer.Of(Field("")), phrase, slop).IsMatch(text));
 
-    /// <summary>As in the library that Milvus uses: each word of a phrase is looked for by itself.</summary>
     [Theory]
     [InlineData("red red", 0, "red", false)]
-    [InlineData("red red", 1, "red", true)]
-    [InlineData("a b a", 1, "a b", false)]
-    [InlineData("a b a", 2, "a b", true)]
-    public void One_word_stands_for_two_of_a_phrase_where_the_slop_reaches_from_one_to_the_other(
-        string phrase, long slop, string text, bool expected) =>
+    [InlineData("red red", 1, "red", false)]
+    [InlineData("red red", 4294967295, "red", false)]
+    [InlineData("red red", 1, "red fox red", true)]
+    [InlineData("a b a", 2, "a b", false)]
+    [InlineData("a b a", 2, "a b x x x x a", false)]
+    [InlineData("a b a", 2, "a b x x a", true)]
+    public void Repeated_word_of_a_phrase_needs_as_many_positions(string phrase, long slop, string text, bool expected) =>
         Assert.Equal(expected, TextQuery.Phrase(TextAnalyzer.Of(Field("")), phrase, slop).IsMatch(text));
 
-    [Fact]
-    public void A_phrase_is_found_exactly_where_all_its_words_say_within_the_slop_that_it_begins()
+    /// <summary>Each letter but "d" is a token. The letters of a word share its position, as the parts of a compound do.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Phrase_matches_exactly_if_some_assignment_of_positions_fits_the_slop(int lettersMax)
     {
         var random = new Random(3);
-        var analyzer = TextAnalyzer.Of(Field("""{"stop_words":["d"]}"""));
-        string Words(int most) => string.Join(' ', Enumerable.Range(0, random.Next(1, most)).Select(_ => "abcd"[random.Next(4)]));
+        var analyzer = new TextAnalyzer(text => text.Split(' ')
+            .SelectMany((word, place) => word.Where(c => c != 'd').Select(c => new TextToken($"{c}", place, 0, 1))));
         var found = 0;
         for (var round = 0; round < 20_000; round++)
         {
-            var (phrase, text, slop) = (Words(6), Words(random.Next(10) == 0 ? 200 : 12), random.Next(8));
-            var words = analyzer.Places(phrase).ToList();
-            var places = analyzer.Places(text).ToList();
-            var begins = words.Select(w => places.Where(p => p.Token == w.Token).Select(p => p.Place - w.Place).ToList()).ToList();
-            var expected = words.Count > 0 && (words.Count == 1 ? begins[0].Count > 0
-                : begins.SelectMany(b => b).Any(from => begins.TrueForAll(b => b.Exists(at => at >= from && at <= from + slop))));
+            var (phrase, text, slop) = (Words(7), Words(random.Next(10) == 0 ? 200 : 12), random.Next(random.Next(10) == 0 ? 20 : 6));
+            var words = analyzer.Places(phrase).Distinct().ToList();
+            var occurrences = analyzer.Places(text).Distinct().ToList();
+            var expected = words.Count > 0 && Fits(words, occurrences, [], int.MaxValue / 2, int.MinValue / 2, slop);
             Assert.True(expected == TextQuery.Phrase(analyzer, phrase, slop).IsMatch(text), $"'{phrase}' ~{slop} in '{text}': {expected}");
             found += expected ? 1 : 0;
         }
 
         Assert.InRange(found, 2000, 18_000);
+
+        string Words(int most) => string.Join(' ', Enumerable.Range(0, random.Next(1, most))
+            .Select(_ => random.GetString("abcd", random.Next(4) == 0 ? lettersMax : 1)));
+
+        // Tries every free occurrence for the next word. Low and high bound the shifts of the words so far.
+        static bool Fits(
+            List<(string Token, int Place)> words, List<(string Token, int Place)> text, HashSet<(string, int)> used,
+            int low, int high, int slop)
+        {
+            if (used.Count == words.Count)
+            {
+                return true;
+            }
+
+            var word = words[used.Count];
+            foreach (var occurrence in text.Where(o => o.Token == word.Token))
+            {
+                var shift = occurrence.Place - word.Place;
+                if (Math.Max(high, shift) - Math.Min(low, shift) <= slop && used.Add(occurrence))
+                {
+                    if (Fits(words, text, used, Math.Min(low, shift), Math.Max(high, shift), slop))
+                    {
+                        return true;
+                    }
+
+                    used.Remove(occurrence);
+                }
+            }
+
+            return false;
+        }
     }
 
     /// <summary>To compare each word of the phrase with each of the text would take a billion steps.</summary>
@@ -86,6 +119,7 @@ public sealed class TextAnalyzerTests
         var before = GC.GetAllocatedBytesForCurrentThread();
         Assert.True(TextQuery.Phrase(analyzer, Repeated(16_000), 0).IsMatch(Repeated(16_100)));
         Assert.False(TextQuery.Phrase(analyzer, Repeated(16_000) + "a a", 0).IsMatch(Repeated(16_100)));
+        Assert.False(TextQuery.Phrase(analyzer, Repeated(8_000), 2).IsMatch(string.Join("x y ", Enumerable.Repeat(Repeated(3_000), 6))));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100 << 20);
     }
 

@@ -6,10 +6,13 @@ namespace MiniMilvus.Core.Texts;
 /// Looks for a phrase whose words may be up to a slop apart from where the phrase has them. Each word of the phrase that is found in a text
 /// says where the phrase would begin; it is there when all its words say so within a window as long as the slop. One bit stands for each
 /// place where that window may begin, and each word clears those where it is not: so words that come thousands of times cost a bit each.
+/// With a slop, one place can be in reach of several words. A token that the phrase repeats needs a different place for each, which is
+/// checked for the windows that remain.
 /// </summary>
 internal sealed class PhraseWindow
 {
     private readonly ImmutableArray<int>[] _wordsOf;
+    private readonly int[] _repeatedTokens;
     private readonly int _first;
     private readonly int _length;
     private readonly long _slop;
@@ -18,7 +21,9 @@ internal sealed class PhraseWindow
     /// <param name="slop">How far apart.</param>
     public PhraseWindow(IEnumerable<ImmutableArray<int>> wordsOf, long slop)
     {
-        (_wordsOf, _slop) = ([.. wordsOf], slop);
+        _wordsOf = [.. wordsOf.Select(words => words.Distinct().Order().ToImmutableArray())];
+        _slop = slop;
+        _repeatedTokens = [.. Enumerable.Range(0, _wordsOf.Length).Where(token => _wordsOf[token].Length > 1)];
         _first = _wordsOf.Min(words => words.Min());
         _length = _wordsOf.Max(words => words.Max()) - _first;
     }
@@ -27,6 +32,15 @@ internal sealed class PhraseWindow
     /// <param name="places">Places that the text has.</param>
     public bool IsIn(List<(int Token, int Place)> found, int places)
     {
+        SortDistinct(found);
+        foreach (var token in _repeatedTokens)
+        {
+            if (CountBetween(found, token, 0, places) < _wordsOf[token].Length)
+            {
+                return false;
+            }
+        }
+
         if (_slop >= (long)places + _length)
         {
             return true; // However they lie.
@@ -38,7 +52,6 @@ internal sealed class PhraseWindow
             return false;
         }
 
-        found.Sort();
         var begins = new ulong[WordsFor(windows)];
         Fill(begins, 0, windows);
         var near = new ulong[WordsFor(places + _slop) + 1];
@@ -62,7 +75,90 @@ internal sealed class PhraseWindow
             }
         }
 
-        return true;
+        return _slop == 0 || _repeatedTokens.Length == 0 || HasWindowWithoutShortage(found, begins, windows);
+    }
+
+    private bool HasWindowWithoutShortage(List<(int Token, int Place)> found, ulong[] begins, long windows)
+    {
+        Shortage? last = null;
+        for (var begin = 0; begin < windows; begin++)
+        {
+            // A shortage usually lasts for many windows, and testing it costs far less than finding it in a long phrase.
+            if ((begins[begin >> 6] & (1UL << begin)) == 0 || (last is { } known && IsShort(found, known, begin)))
+            {
+                continue;
+            }
+
+            last = FindShortage(found, begin);
+            if (last is null)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Gives each word the first free place in its reach. All reaches are equally long, so no other choice does better.</summary>
+    private Shortage? FindShortage(List<(int Token, int Place)> found, int begin)
+    {
+        foreach (var token in _repeatedTokens)
+        {
+            var words = _wordsOf[token];
+            var free = IndexOf(found, token, 0);
+            var end = IndexOf(found, token + 1, 0);
+            var firstCompeting = 0;
+            for (var word = 0; word < words.Length; word++, free++)
+            {
+                var latest = begin + words[word] - _first;
+                if (free < end && found[free].Place < latest - _slop)
+                {
+                    free = IndexOf(found, token, latest - (int)_slop);
+                    firstCompeting = word;
+                }
+
+                if (free == end || found[free].Place > latest)
+                {
+                    return new Shortage(token, firstCompeting, word);
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private bool IsShort(List<(int Token, int Place)> found, Shortage shortage, int begin)
+    {
+        var words = _wordsOf[shortage.Token];
+        var earliest = begin + words[shortage.First] - _first - (int)_slop;
+        var latest = begin + words[shortage.Last] - _first;
+        return CountBetween(found, shortage.Token, earliest, latest) <= shortage.Last - shortage.First;
+    }
+
+    private static int CountBetween(List<(int Token, int Place)> found, int token, int earliest, int latest) =>
+        IndexOf(found, token, latest + 1) - IndexOf(found, token, earliest);
+
+    /// <summary>The index of the first entry that is not before this one.</summary>
+    private static int IndexOf(List<(int Token, int Place)> found, int token, int place)
+    {
+        var index = found.BinarySearch((token, place));
+        return index < 0 ? ~index : index;
+    }
+
+    /// <summary>A filter can emit one token twice at a place, as the decompounder does for "bonbon".</summary>
+    private static void SortDistinct(List<(int Token, int Place)> found)
+    {
+        found.Sort();
+        var kept = 0;
+        for (var i = 0; i < found.Count; i++)
+        {
+            if (kept == 0 || found[i] != found[kept - 1])
+            {
+                found[kept++] = found[i];
+            }
+        }
+
+        found.RemoveRange(kept, found.Count - kept);
     }
 
     private static int WordsFor(long bits) => (int)((bits + 63) >> 6);
@@ -89,4 +185,7 @@ internal sealed class PhraseWindow
 
         return left != 0;
     }
+
+    /// <summary>The repetitions of a token from First to Last, which have fewer places in their reach than they need.</summary>
+    private readonly record struct Shortage(int Token, int First, int Last);
 }
