@@ -14,7 +14,7 @@ internal sealed record ByteSearch(IReadOnlyList<List<Hit>> Queries, long Distanc
     {
         var field = new FieldSchema { Id = request.VectorField, Name = "sparse", Type = DataType.SparseFloatVector };
         var bm25 = request.Metric == MetricType.BM25 ? new Bm25(weights, request.ByteQueries) : null;
-        var hits = new HitCollector(request, _ => { });
+        var hits = new HitCollector(request, field, _ => { });
         new ByteVectorSearch(request, field, texts, bm25, options, default).PlanStatistics().RunSlice(long.MaxValue, default);
         new ByteVectorSearch(request, field, visible, bm25, options, default).Plan(hits).RunSlice(long.MaxValue, default);
         return new ByteSearch([.. Enumerable.Range(0, request.QueryCount).Select(query => hits[query])], hits.Cost.DistancesComputed);

@@ -32,7 +32,7 @@ public sealed class TopHitsTests
             var hits = Enumerable.Range(0, 50 * seed).Select(row => new Hit(
                 new FoundRow(default, row, new PrimaryKey(random.Next(100)), default), random.Next(30), random.Next(2))).ToArray();
             random.Shuffle(hits);
-            var top = new TopHits(request);
+            var top = new TopHits(request, ceiling: default);
             Array.ForEach(hits, top.Offer);
 
             var expected = hits.OrderBy(h => h.Score).ThenBy(h => h.Row.Key).ThenByDescending(h => h.Row.Row)

@@ -83,7 +83,7 @@ public sealed class VectorListTests
             Collection = World.Collection, Channels = [], VectorField = default, Metric = MetricType.IP, TopK = count, Queries = default,
             QueryCount = 1, Guarantee = default,
         };
-        var (best, first) = (new TopHits(request), new TopHits(request));
+        var (best, first) = (new TopHits(request, ceiling: default), new TopHits(request, ceiling: default));
         for (var i = 0; i < count; i++)
         {
             first.Offer(new Hit(new FoundRow(default, i, new PrimaryKey(i), default), i));
@@ -94,7 +94,7 @@ public sealed class VectorListTests
         var before = GC.GetAllocatedBytesForCurrentThread();
         for (var part = 0; part < count; part++)
         {
-            best.Merge(new TopHits(request, best.Threshold));
+            best.Merge(new TopHits(request, ceiling: default, best.Threshold));
         }
 
         // To sort them takes a set of their keys.

@@ -78,7 +78,7 @@ internal sealed class ColdBm25Search(ColdRead read, ColdPart part, ColdPostingsF
         var columns = await read.ReadRowsAsync(part.Stored, [read.Resident.Schema.PrimaryKey.Id, FieldId.Timestamp], rows, ct);
         foreach (var query in candidates.GroupBy(c => c.Query))
         {
-            var top = new TopHits(hits.Request, hits.ThresholdOf(query.Key));
+            var top = hits.NewPart(query.Key, hits.ThresholdOf(query.Key));
             foreach (var (_, row, score) in query)
             {
                 var at = Array.BinarySearch(rows, row);
@@ -107,7 +107,7 @@ internal sealed class ColdBm25Search(ColdRead read, ColdPart part, ColdPostingsF
         public Round? Select(Round round, List<Candidate> into, CancellationToken ct)
         {
             Accumulate(bm25.QueryAt(round.Query), ct);
-            var (top, best) = (new TopHits(hits.Request, hits.ThresholdOf(round.Query)), new PriorityQueue<float, float>());
+            var (top, best) = (hits.NewPart(round.Query, hits.ThresholdOf(round.Query)), new PriorityQueue<float, float>());
             foreach (var row in _scored)
             {
                 var score = (float)_sums[row];

@@ -194,7 +194,7 @@ internal sealed class ColdIndexSearch
     private async Task<bool> TryOfferAsync(List<List<Candidate>> queries, SearchCost cost, HitCollector hits, CancellationToken ct)
     {
         var runOf = await _read.FetchAsync([.. queries.SelectMany(c => c, (_, c) => c.Location)], ct);
-        var tops = queries.ConvertAll(_ => new TopHits(_request));
+        var tops = queries.Select((_, query) => hits.NewPart(query)).ToList();
         foreach (var candidate in queries.SelectMany(c => c))
         {
             var (columns, first, _) = runOf(candidate.Location); // Column 0 has the keys, and column 1 the ticks.

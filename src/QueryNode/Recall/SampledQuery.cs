@@ -19,6 +19,7 @@ internal sealed class SampledQuery : IDisposable
     private readonly SearchRequest _request;
     private readonly FieldSchema _field;
     private readonly VectorSpace _space;
+    private readonly ScoreCeiling _ceiling;
     private readonly float[] _prepared;
     private readonly HashSet<PrimaryKey> _returned;
     private readonly ReadView _view;
@@ -28,6 +29,7 @@ internal sealed class SampledQuery : IDisposable
         _request = request with { Queries = default };
         _field = view.Schema.Find(request.VectorField)!;
         _space = new VectorSpace(request.Metric, _field.Dim);
+        _ceiling = ScoreCeiling.Of(request, _field, query);
         _prepared = new float[_field.Dim];
         _space.Prepare(request.Queries.Span.Slice(query * _field.Dim, _field.Dim), _prepared);
         var hits = Enumerable.Range(result.Counts.Take(query).Sum(), result.Counts[query]);
@@ -42,7 +44,7 @@ internal sealed class SampledQuery : IDisposable
     /// <returns>Null if no row matches, or if the scan was abandoned.</returns>
     public double? MeasureRecall(Func<bool> isAbandoned, CancellationToken ct)
     {
-        var (exact, found, distances) = (new TopHits(_request), new TopHits(_request), new float[BlockRows]);
+        var (exact, found, distances) = (new TopHits(_request, _ceiling), new TopHits(_request, _ceiling), new float[BlockRows]);
         var uncheckedRows = BlockRows;
         foreach (var (segment, part, first, rows) in _view.FindVisibleRows(_field, keys: null, wanted: null, ct).SelectMany(BlocksOf))
         {

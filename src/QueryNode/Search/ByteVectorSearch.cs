@@ -90,7 +90,7 @@ internal sealed class ByteVectorSearch
     public TimeSlicedWork Plan(HitCollector hits) => new((long)_parts.Count * _request.QueryCount, number =>
     {
         var query = (int)(number % _request.QueryCount);
-        var top = new TopHits(_request, hits.ThresholdOf(query));
+        var top = hits.NewPart(query, hits.ThresholdOf(query));
         var search = new PartSearch(this, query, _parts[(int)(number / _request.QueryCount)], top);
         var cost = search.Run();
         hits.Add(query, top);

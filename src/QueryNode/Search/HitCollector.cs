@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.QueryNode.Search;
 
@@ -8,7 +9,7 @@ namespace MiniMilvus.QueryNode.Search;
 /// Collects one <see cref="TopHits"/> per query. The parts of a search run concurrently, and each adds its hits when it finishes.
 /// </summary>
 /// <param name="checkHits">Called with the number of hits so far. It throws if the result is becoming too large.</param>
-internal sealed class HitCollector(SearchRequest request, Action<long> checkHits)
+internal sealed class HitCollector(SearchRequest request, FieldSchema searched, Action<long> checkHits)
 {
     private readonly Lock _gate = new();
     private readonly TopHits?[] _hitsByQuery = new TopHits[request.QueryCount];
@@ -23,6 +24,9 @@ internal sealed class HitCollector(SearchRequest request, Action<long> checkHits
 
     /// <summary>The hits of a query, best first, once all parts have finished.</summary>
     public List<Hit> this[int query] => _hitsByQuery[query]?.Sorted() ?? [];
+
+    /// <summary>An empty set of hits for one part of the search.</summary>
+    public TopHits NewPart(int query, float? threshold = null) => new(request, ScoreCeiling.Of(request, searched, query), threshold);
 
     public float? ThresholdOf(int query)
     {

@@ -59,7 +59,8 @@ internal sealed class SearchJobs(
     /// </summary>
     private async Task<HitCollector> NextPageAsync(CancellationToken ct)
     {
-        var (result, page) = (NewCollector(request), new TopHits(request));
+        var result = NewCollector(request);
+        var page = result.NewPart(0);
         for (var round = request; ;)
         {
             var next = await CollectAsync(round, keys: null, ct);
@@ -78,7 +79,7 @@ internal sealed class SearchJobs(
     }
 
     private HitCollector NewCollector(SearchRequest search, ImmutableArray<PrimaryKey>? keys = null) =>
-        new(search, hits => _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK))) { Keys = keys };
+        new(search, _field, hits => _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK))) { Keys = keys };
 
     private Task SearchAsync(ReadView part, HitCollector hits, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
         TimeSlicedWork.RunAsync(part, keys is null && part.IsShort, () =>

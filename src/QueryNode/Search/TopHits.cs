@@ -15,7 +15,7 @@ internal readonly record struct Hit(FoundRow Row, float Score, int Element = 0);
 /// cursor, breaks ties and removes duplicate keys (Q5). The result does not depend on the order in which hits are offered. Not thread-safe.
 /// </summary>
 /// <param name="threshold">The k-th best score, if k hits are already known elsewhere.</param>
-internal sealed class TopHits(SearchRequest request, float? threshold = null) : IComparer<Hit>
+internal sealed class TopHits(SearchRequest request, ScoreCeiling ceiling, float? threshold = null) : IComparer<Hit>
 {
     /// <summary>Extra hits buffered before a sort, so that a small k does not cause frequent sorts.</summary>
     private const int SpareHits = 64;
@@ -33,12 +33,8 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
     /// <summary>Up to this many hits are kept in order as they arrive, which costs less than sorting at each refresh.</summary>
     private const int InsertionSortHitsMax = 128;
 
-    /// <summary>The largest inner product of two unit vectors, allowing for rounding.</summary>
-    private const float UnitProductMax = 1.000002f;
-
     private readonly SearchOptions _options = request.Options;
     private readonly bool _isDistance = request.Metric.IsDistance();
-    private readonly bool _isProduct = request.Metric == MetricType.IP;
     private readonly int _k = request.TopK;
     private readonly List<Hit> _hits = [];
     private bool _isSorted = true;
@@ -69,7 +65,7 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
             return;
         }
 
-        hit = hit with { Score = Rounded(hit.Score) };
+        hit = hit with { Score = ceiling.Apply(hit.Score) };
         if (_k <= FewHits)
         {
             InsertDistinct(hit);
@@ -195,8 +191,5 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
         _hits.RemoveRange(kept, hits.Length - kept);
     }
 
-    private int Compare(float a, float b) => _isDistance ? a.CompareTo(b) : Rounded(b).CompareTo(Rounded(a));
-
-    /// <summary>Lets a range up to 1 include an exact match. A tolerance on the bound would put a row into two adjacent ranges.</summary>
-    private float Rounded(float score) => _isProduct && score is > 1 and <= UnitProductMax ? 1 : score;
+    private int Compare(float a, float b) => _isDistance ? a.CompareTo(b) : ceiling.Apply(b).CompareTo(ceiling.Apply(a));
 }

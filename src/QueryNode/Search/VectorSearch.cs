@@ -126,7 +126,7 @@ internal sealed class VectorSearch(
 
     private TopHits Offer(TopKHeap heap, ImmutableArray<SearchTask> slice, int query, ref SearchStats stats)
     {
-        var (top, nearest) = (new TopHits(_request), heap.DrainSorted());
+        var (top, nearest) = (hits.NewPart(query), heap.DrainSorted());
         foreach (var neighbor in nearest)
         {
             Offer(top, neighbor.Key, neighbor.Distance);
@@ -155,7 +155,7 @@ internal sealed class VectorSearch(
 
     private TopHits ScanAll(ImmutableArray<SearchTask> slice, int query, ref SearchStats stats)
     {
-        var (top, prepared, distances) = (new TopHits(_request), new float[dimension], new float[BlockRows]);
+        var (top, prepared, distances) = (hits.NewPart(query), new float[dimension], new float[BlockRows]);
         _space.Prepare(_request.Queries.Span.Slice(query * dimension, dimension), prepared);
         foreach (var task in slice)
         {

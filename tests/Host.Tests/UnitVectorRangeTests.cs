@@ -1,0 +1,102 @@
+using System.Text.Json;
+using MiniMilvus.Contracts.Wire.Common;
+using MiniMilvus.Storage.Objects;
+
+namespace MiniMilvus.Host.Tests;
+
+/// <summary>Range searches that end at the score of an exact match, which rounding can exceed.</summary>
+public sealed class UnitVectorRangeTests : IAsyncLifetime
+{
+    private const int Rows = 40;
+
+    private static readonly string[] s_types = ["FloatVector", "Float16Vector", "BFloat16Vector"];
+
+    private readonly RestServer _server = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _server.DisposeAsync();
+
+    [Theory]
+    [InlineData("IP", false)]
+    [InlineData("IP", true)]
+    [InlineData("COSINE", false)]
+    [InlineData("L2", false)]
+    public async Task Own_row_is_in_the_range_that_ends_at_an_exact_match_and_in_no_other(string metric, bool isCold)
+    {
+        var options = TestHost.In(_server.Folder);
+        var cold = options with { StorageType = StorageType.Remote, QueryNode = new() { SegmentIdleTimeout = TimeSpan.Zero } };
+        await (isCold ? _server.StartAsync(cold, new() { Bucket = new MemoryObjectStore() }) : _server.InitializeAsync());
+        var random = new Random(1);
+        var vectors = Enumerable.Range(0, Rows).Select(_ => UnitVector(random)).ToList();
+        await CreateAsync(metric, vectors);
+        await CheckAsync();
+        await _server.PostAsync("collections/flush", "c");
+        await WaitUntilSealedAsync(isCold);
+        await CheckAsync();
+
+        async Task CheckAsync()
+        {
+            var (radius, exact) = metric == "L2" ? (0.1, 0) : (0.9, 1);
+            foreach (var type in s_types)
+            {
+                var hits = await SearchAsync(type, vectors, radius, exact);
+                Assert.Equal(Enumerable.Range(0, Rows), hits.Select(hit => hit.Id));
+                Assert.All(hits, hit => Assert.InRange(hit.Score, 0, exact));
+                Assert.Empty(await SearchAsync(type, vectors, exact, metric == "L2" ? -1 : 2));
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("Float16Vector", 1 + (1f / 1024))]
+    [InlineData("BFloat16Vector", 1 + (1f / 128))]
+    public async Task Score_above_1_stays_exact_if_a_vector_is_longer_than_rounding_explains(string type, float length)
+    {
+        await _server.InitializeAsync();
+        await CreateAsync("IP", [Axis(1), Axis(length)]);
+        Assert.Equal([(0, 1)], await SearchAsync(type, [Axis(1)], 0.9, 1));
+        Assert.Equal([(1, length)], await SearchAsync(type, [Axis(1)], 1, 2));
+        Assert.Equal([(1, length * length), (0, length)], await SearchAsync(type, [Axis(length)], 1, 2));
+
+        static float[] Axis(float length) => [length, .. new float[63]];
+    }
+
+    private static float[] UnitVector(Random random)
+    {
+        var elements = Enumerable.Range(0, 64).Select(_ => random.NextDouble() - 0.5).ToList();
+        var length = Math.Sqrt(elements.Sum(x => x * x));
+        return [.. elements.Select(x => (float)(x / length))];
+    }
+
+    /// <summary>Creates a collection with one field of each type, which is named after it.</summary>
+    private async Task CreateAsync(string metric, List<float[]> vectors)
+    {
+        var fields = s_types.Select(type => $"{{'fieldName': '{type}', 'dataType': '{type}', 'elementTypeParams': {{'dim': 64}}}}");
+        var indexes = s_types.Select(type => $"{{'fieldName': '{type}', 'indexName': '{type}', 'metricType': '{metric}'}}");
+        await _server.PostAsync("collections/create", "c", $$"""
+            'schema': {'fields': [{'fieldName': 'id', 'dataType': 'Int64', 'isPrimary': true}, {{string.Join(',', fields)}}]},
+            'indexParams': [{{string.Join(',', indexes)}}]
+            """);
+        var rows = vectors.Select((v, id) => new { id, FloatVector = v, Float16Vector = v, BFloat16Vector = v });
+        await _server.PostAsync("entities/insert", "c", $"'data': {JsonSerializer.Serialize(rows)}");
+    }
+
+    private async Task<List<(int Id, float Score)>> SearchAsync(string field, List<float[]> queries, double radius, double inner)
+    {
+        var range = JsonSerializer.Serialize(new { radius, range_filter = inner });
+        var hits = await _server.PostAsync("entities/search", "c",
+            $"'annsField': '{field}', 'data': {JsonSerializer.Serialize(queries)}, 'limit': 2, 'searchParams': {{'params': {range}}}");
+        return [.. hits.EnumerateArray().Select(hit => (hit.GetProperty("id").GetInt32(), hit.GetProperty("distance").GetSingle()))];
+    }
+
+    private async Task WaitUntilSealedAsync(bool isCold)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while ((await _server.Grpc.GetQuerySegmentInfoAsync(new() { CollectionName = "c" })).Infos is not [var segment]
+            || segment.State == SegmentState.Growing || (isCold && segment.MemSize > 0))
+        {
+            await Task.Delay(10, timeout.Token);
+        }
+    }
+}
