@@ -16,6 +16,8 @@ public partial class MilvusCollection<TKey, TRecord>
     /// <summary>Fusing a fixed number of candidates makes the first results independent of top and Skip.</summary>
     private const int HybridCandidatesMin = 100;
 
+    private const int HybridCandidatesGrowth = 4;
+
     /// <inheritdoc />
     public override async IAsyncEnumerable<VectorSearchResult<TRecord>> SearchAsync<TInput>(
         TInput searchValue, int top, VectorSearchOptions<TRecord>? options = null,
@@ -66,43 +68,87 @@ public partial class MilvusCollection<TKey, TRecord>
         CheckWindow(top, options.Skip);
         var field = _mapper.Vector(options.VectorProperty);
         var text = _mapper.Scalar(_mapper.Model.GetFullTextDataPropertyOrSingle(options.AdditionalProperty).ModelName);
-        var parameters = new HybridSearchParameters
-        {
-            OutputFields = _mapper.OutputFields(options.IncludeVectors),
-            Offset = options.Skip,
-            ConsistencyLevel = _options.ConsistencyLevel,
-        };
+        var outputFields = _mapper.OutputFields(options.IncludeVectors);
         if (FilterTranslator.Translate(options.Filter, _mapper) is not { } filter)
         {
             yield break;
         }
 
-        var candidates = Math.Max(options.Skip + top, HybridCandidatesMin);
-        AnnSearchRequest[] searches =
-        [
-            field.SearchRequest(await EncodeQueryAsync("HybridSearch", field, searchValue, cancellationToken)
-                .ConfigureAwait(false), candidates),
-            new TextAnnSearchRequest(text.Bm25Name, [string.Join(' ', keywords)], candidates),
-        ];
-        foreach (var search in searches)
-        {
-            search.Expression = filter.Text;
-            foreach (var parameter in filter.Parameters)
-            {
-                search.FilterTemplates.Add(parameter);
-            }
-        }
-
-        var hits = await _remote.RunLoadedAsync(
-            "HybridSearch", c => c.HybridSearchAsync(searches, new RrfReranker(), top, parameters, cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
-        foreach (var (record, score) in _mapper.Read<TRecord>(hits.FieldsData, options.IncludeVectors).Zip(hits.Scores))
+        var vector = await EncodeQueryAsync("HybridSearch", field, searchValue, cancellationToken).ConfigureAwait(false);
+        foreach (var (record, score) in await ReadHybridPageAsync(top, options, FuseAsync).ConfigureAwait(false))
         {
             if (options.ScoreThreshold is null || score >= options.ScoreThreshold)
             {
                 yield return new(record, score);
             }
         }
+
+        Task<SearchResults> FuseAsync(Fusion fusion)
+        {
+            AnnSearchRequest[] searches =
+            [
+                field.SearchRequest(vector, fusion.Candidates),
+                new TextAnnSearchRequest(text.Bm25Name, [string.Join(' ', keywords)], fusion.Candidates),
+            ];
+            foreach (var search in searches)
+            {
+                search.Expression = filter.Text;
+                foreach (var parameter in filter.Parameters)
+                {
+                    search.FilterTemplates.Add(parameter);
+                }
+            }
+
+            var parameters = new HybridSearchParameters
+            {
+                OutputFields = fusion.HasFields ? outputFields : [],
+                Offset = fusion.Offset,
+                ConsistencyLevel = _options.ConsistencyLevel,
+            };
+            return _remote.RunLoadedAsync("HybridSearch",
+                c => c.HybridSearchAsync(searches, new RrfReranker(), fusion.Limit, parameters, cancellationToken), cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// More candidates change the fused order, so a later page would repeat records. The candidates therefore grow in stages that do not
+    /// depend on Skip, and each stage only appends to the records of the earlier ones.
+    /// </summary>
+    private async Task<IEnumerable<(TRecord Record, float Score)>> ReadHybridPageAsync(
+        int top, HybridSearchOptions<TRecord> options, Func<Fusion, Task<SearchResults>> fuseAsync)
+    {
+        var end = options.Skip + top;
+        var candidates = Math.Max(top, HybridCandidatesMin);
+        if (end <= candidates)
+        {
+            var hits = await fuseAsync(new Fusion(candidates, options.Skip, top, HasFields: true)).ConfigureAwait(false);
+            return _mapper.Read<TRecord>(hits.FieldsData, options.IncludeVectors).Zip(hits.Scores);
+        }
+
+        var page = new List<(TRecord Record, float Score)>();
+        var seen = new HashSet<object>();
+        for (; seen.Count < end; candidates = Math.Min(HybridCandidatesGrowth * candidates, WindowMax))
+        {
+            var length = Math.Min(candidates, end);
+            var reachesPage = length > options.Skip;
+            var hits = await fuseAsync(new Fusion(candidates, Offset: 0, length, reachesPage)).ConfigureAwait(false);
+            var records = reachesPage ? _mapper.Read<TRecord>(hits.FieldsData, options.IncludeVectors) : [];
+            for (var row = 0; row < hits.Ids.Count && seen.Count < length; row++)
+            {
+                object key = hits.Ids.LongIds is { } numbers ? numbers[row] : hits.Ids.StringIds![row];
+                if (seen.Add(key) && seen.Count > options.Skip)
+                {
+                    page.Add((records[row], hits.Scores[row]));
+                }
+            }
+
+            if (seen.Count < length)
+            {
+                break;
+            }
+        }
+
+        return page.OrderByDescending(hit => hit.Score);
     }
 
     private async Task<ReadOnlyMemory<float>> EncodeQueryAsync(string operation, VectorField field, object value, CancellationToken ct)
@@ -151,4 +197,7 @@ public partial class MilvusCollection<TKey, TRecord>
             throw new NotSupportedException($"Search: expected top + Skip of at most {WindowMax}, found {top} + {skip}.");
         }
     }
+
+    /// <summary>One hybrid search, which fuses this many candidates of each kind.</summary>
+    private readonly record struct Fusion(int Candidates, int Offset, int Limit, bool HasFields);
 }

@@ -72,6 +72,23 @@ public sealed class SearchTests(Database db)
         Assert.Equal([1, 2, 3], await notes.HybridSearchAsync(Note.Origin, [], 3).IdsAsync());
     }
 
+    [Theory]
+    [InlineData(50)]
+    [InlineData(70)]
+    public async Task Pages_of_a_hybrid_search_return_each_record_once(int top)
+    {
+        // The nearer a note is, the longer its text, so the two searches rank in opposite orders.
+        var all = Enumerable.Range(1, 450).Select(i => Note.At(i, "fox" + string.Concat(Enumerable.Repeat(" x", 450 - i)), i)).ToList();
+        var notes = await db.CreateAsync<long, Note>([.. all]);
+        var found = new List<long>();
+        for (var skip = 0; skip < all.Count + top; skip += top)
+        {
+            found.AddRange(await notes.HybridSearchAsync(Note.Origin, ["fox"], top, new() { Skip = skip }).IdsAsync());
+        }
+
+        Assert.Equal(all.Select(note => note.Id), found.Order());
+    }
+
     [Fact]
     public async Task Hybrid_search_uses_the_chosen_text_property_and_the_analyzer_of_the_store()
     {
