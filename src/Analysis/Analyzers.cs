@@ -40,15 +40,33 @@ internal static class Analyzers
             throw options.Unexpected($"at most {FiltersMax} filters");
         }
 
+        var isStandard = tokenizer.IsText && tokenizer.AsText() == "standard" && pipeline.Count == 1 && context.IgnoresCase;
+        if (version >= AnalyzerVersions.Fourth && options.Find("type") is null && options.Find("tokenizer") is null)
+        {
+            return new TextAnalyzer(ByGrams(Grams.All).Analyze)
+            {
+                IsStandard = isStandard,
+                ForRanking = ByGrams(Grams.PairsAndLonger),
+                ForMatching = ByGrams(Grams.Longest),
+                Phrases = new PhraseRules(ByGrams(Grams.Single), CharacterTerms: _ => [], Literal: text => text),
+            };
+        }
+
         var tokenize = TokenizerTable.Components.Create(tokenizer, context);
         var words = new TextAnalyzer(text => Analyze(text, normalized => DictionaryPhrases.Renumber(normalized, tokenize)));
         return new TextAnalyzer(text => Analyze(text, tokenize))
         {
-            IsStandard = tokenizer.IsText && tokenizer.AsText() == "standard" && pipeline.Count == 1 && context.IgnoresCase,
+            IsStandard = isStandard,
             Phrases = context is { Normalizes: true, UsesDictionary: true }
                 ? new PhraseRules(words, DictionaryPhrases.CharacterTerms, text => DictionaryPhrases.Delimit(context.Respell(text)))
                 : null,
         };
+
+        TextAnalyzer ByGrams(Grams grams)
+        {
+            Tokenizer split = normalized => GramTokenizer.Tokenize(normalized, grams);
+            return new TextAnalyzer(text => Analyze(text, split)) { IsStandard = isStandard };
+        }
 
         IEnumerable<TextToken> Analyze(string text, Tokenizer split) => pipeline.Aggregate(
             context.Normalizes ? Spellings.Normalized.Tokenize(text, split) : split(text), (tokens, filter) => filter(tokens));

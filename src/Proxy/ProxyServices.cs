@@ -74,7 +74,7 @@ internal static class ProxyServices
             new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.ReadClusterVersion, options),
             new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new QueryHandler(catalog, catalogGuard, timestamps, retriever, options),
-            new AnalyzerHandler(catalog),
+            new AnalyzerHandler(catalog, analyzers),
             new FlushHandler(catalog, streaming, coordinator, time),
             new CompactionHandler(catalog, coordinator),
             new ImportHandler(catalog, given.Access.FormerOwners, coordinator, given.Imports, options),

@@ -31,6 +31,42 @@ public sealed class AnalyzerTests(RestServer server) : IClassFixture<RestServer>
                 .Select(token => string.Join(' ', token.EnumerateObject().Select(p => p.Value.ToString()))));
     }
 
+    [Fact]
+    public async Task Text_without_spaces_is_found_if_no_analyzer_is_named()
+    {
+        await server.PostAsync("collections/create", "unnamed", Bm25Schema("'enable_match': true"));
+        await server.PostAsync("entities/insert", "unnamed", """
+            'data': [{'id': 1, 'text': '我的猫在北京学习'}, {'id': 2, 'text': '東京でカメラを買う'}, {'id': 3, 'text': 'แมวชอบกินปลา'}]
+            """);
+        Assert.Equal([1], await server.SearchTextAsync("unnamed", "北京"));
+        Assert.Equal([1], await server.SearchTextAsync("unnamed", "猫"));
+        Assert.Equal([3], await server.SearchTextAsync("unnamed", "แมวอยู่ที่ไหน"));
+        Assert.Equal([2, 3], await server.MatchAsync("unnamed", "text_match(text, 'カメラ ปลา')"));
+        Assert.Equal([1], await server.MatchAsync("unnamed", "phrase_match(text, '在北京')"));
+        Assert.Equal(["<em>北京</em>学习"], await HighlightAsync("unnamed", "北京", ""));
+    }
+
+    [Fact]
+    public async Task Copy_of_a_version_3_field_that_names_no_analyzer_keeps_a_run_whole()
+    {
+        // As a field of an earlier release, it has the version but not the parameter.
+        var schema = new Core.Schema.CollectionSchema { Name = "copy", Fields = [Analyzed("text") with { AnalyzerVersion = 3 }] };
+        var described = Contracts.Mapping.SchemaMapping.ToWire(schema, "copy").Fields.Single();
+        described.Nullable = true;
+        described.Name = "copied";
+        await server.PostAsync("collections/create", "copy", Bm25Schema("'enable_match': true"));
+        var added = await server.Grpc.AddCollectionFieldAsync(new() { CollectionName = "copy", Schema = described.ToByteString() });
+        Assert.Equal("", added.Reason);
+        await server.PostAsync("entities/insert", "copy", "'data': [{'id': 1, 'text': '我爱北京', 'copied': '我爱北京'}]");
+        Assert.Equal([1], await server.MatchAsync("copy", "text_match(text, '北京') and not text_match(copied, '北京')"));
+
+        static Core.Schema.FieldSchema Analyzed(string name)
+        {
+            var field = new Core.Schema.FieldSchema { Id = new(101), Name = name, Type = Core.Schema.DataType.VarChar, MaxLength = 99 };
+            return field with { TypeParams = field.TypeParams.Add("enable_analyzer", "true").Add("enable_match", "true") };
+        }
+    }
+
     [Theory]
     [InlineData("standard")]
     [InlineData("whitespace")]
@@ -74,7 +110,7 @@ public sealed class AnalyzerTests(RestServer server) : IClassFixture<RestServer>
     [Theory]
     [InlineData("'enable_match': true, 'analyzer_params': {'tokenizer': 'lindera'}", 3000, "unsupported tokenizer: lindera")]
     [InlineData("'multi_analyzer_params': {'by_field': 'id', 'analyzers': {'default': {}}}", 1100, "by_field: expected a VarChar field")]
-    [InlineData("'enable_match': true, 'analyzer_version': 4", 1100, "analyzer_version: expected 1 to 3, found '4'")]
+    [InlineData("'enable_match': true, 'analyzer_version': 5", 1100, "analyzer_version: expected 1 to 4, found '5'")]
     public async Task Invalid_analyzers_are_rejected_when_a_collection_or_field_is_created(string parameters, int code, string message)
     {
         await server.PostAsync("collections/create", "existing", Bm25Schema("'enable_match': true"));

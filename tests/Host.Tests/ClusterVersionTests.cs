@@ -124,15 +124,18 @@ public sealed class ClusterVersionTests : IDisposable
         CreateCollection Create(FieldSchema field) => new("d", new() { Name = "c", Fields = [field] }, 1, default, none);
     }
 
-    [Fact]
-    public async Task Analyzer_version_3_requires_cluster_version_3()
+    [Theory]
+    [InlineData(3, 3)]
+    [InlineData(4, 8)]
+    public async Task Analyzer_version_requires_its_cluster_version(int analyzer, int cluster)
     {
-        await OpenAsync(Roles.Coordinator, stored: 2);
-        await AddAsync(2);
-        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => AddAsync(3));
-        Assert.StartsWith("field 'f' with analyzer_version 3: expected cluster version 3, found 2", e.Message);
+        await OpenAsync(Roles.Coordinator, stored: cluster - 1);
+        await AddAsync(analyzer - 1);
+        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => AddAsync(analyzer));
+        Assert.StartsWith(
+            $"field 'f' with analyzer_version {analyzer}: expected cluster version {cluster}, found {cluster - 1}", e.Message);
         await DeploymentMark.RaiseVersionAsync(_meta, default);
-        await AddAsync(3);
+        await AddAsync(analyzer);
 
         async Task AddAsync(int version) => await FormatGate.RequireAsync(_meta,
             new AddField("d", "c", new() { Id = new(101), Name = "f", Type = DataType.VarChar, AnalyzerVersion = version }), default);

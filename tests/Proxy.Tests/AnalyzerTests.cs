@@ -31,9 +31,11 @@ public sealed class AnalyzerTests
     }
 
     [Theory]
-    [InlineData(2, "straße")]
-    [InlineData(3, "strasse")]
-    public async Task New_field_gets_the_latest_version_that_the_cluster_allows(int clusterVersion, string token)
+    [InlineData(2, "straße 北京")]
+    [InlineData(3, "strasse 北京")]
+    [InlineData(7, "strasse 北京")]
+    [InlineData(8, "strasse 北 北京 京")]
+    public async Task New_field_gets_the_latest_version_that_the_cluster_allows(int clusterVersion, string tokens)
     {
         await using var world = new Harness { ClusterVersion = clusterVersion };
         var text = VarChar("created");
@@ -41,11 +43,12 @@ public sealed class AnalyzerTests
         Ok(await world.Service.CreateCollection(Create("c", fields: [Int64Key(), Vector(), text]), world.Call()));
         (text.Name, text.Nullable) = ("added", true);
         Ok(await world.Service.AddCollectionField(new() { CollectionName = "c", Schema = text.ToByteString() }, world.Call()));
-        foreach (var field in new[] { "created", "added" })
+        foreach (var (collection, field) in new[] { ("c", "created"), ("c", "added"), ("", "") })
         {
-            var answer = await world.Service.RunAnalyzer(
-                new() { CollectionName = "c", FieldName = field, Placeholder = { ByteString.CopyFromUtf8("Straße") } }, world.Call());
-            Assert.Equal(token, answer.Results.Single().Tokens.Single().Token);
+            var request = new RunAnalyzerRequest { CollectionName = collection, FieldName = field };
+            request.Placeholder.Add(ByteString.CopyFromUtf8("Straße 北京"));
+            var answer = await world.Service.RunAnalyzer(request, world.Call());
+            Assert.Equal(tokens, string.Join(' ', answer.Results.Single().Tokens.Select(t => t.Token)));
         }
     }
 

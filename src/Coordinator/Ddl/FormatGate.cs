@@ -17,8 +17,8 @@ public static class FormatGate
     /// <exception cref="MiniMilvusException">Invalid: the command needs a later cluster version.</exception>
     public static async ValueTask RequireAsync(IMetaStore meta, DdlCommand command, CancellationToken ct)
     {
-        var (format, version) = ThirdFormat(command) is { } third
-            ? (third, ProtocolVersion.Third)
+        var (format, version) = AnalyzerFormat(command, AnalyzerVersions.Fourth) is { } eighth ? (eighth, ProtocolVersion.Eighth)
+            : AnalyzerFormat(command, AnalyzerVersions.Third) is { } third ? (third, ProtocolVersion.Third)
             : (SecondFormat(command), ProtocolVersion.Second);
         if (format is not null && await DeploymentMark.FindVersionAsync(meta, ct) is { } found && found < version)
         {
@@ -27,8 +27,8 @@ public static class FormatGate
         }
     }
 
-    private static string? ThirdFormat(DdlCommand command) =>
-        FieldsOf(command).Where(field => field.AnalyzerVersion >= AnalyzerVersions.Third).Select(Analyzer).FirstOrDefault();
+    private static string? AnalyzerFormat(DdlCommand command, int versionMin) =>
+        FieldsOf(command).Where(field => field.AnalyzerVersion >= versionMin).Select(Analyzer).FirstOrDefault();
 
     private static string? SecondFormat(DdlCommand command) => command switch
     {

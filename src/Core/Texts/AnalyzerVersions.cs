@@ -18,6 +18,9 @@ public static class AnalyzerVersions
     /// <summary>Adds Unicode normalization, case folding and <see cref="PhraseRules"/>.</summary>
     public const int Third = 3;
 
+    /// <summary>A field that names no analyzer splits scripts without spaces into n-grams.</summary>
+    public const int Fourth = 4;
+
     /// <summary>The version of new fields, once the cluster version allows it.</summary>
-    public const int Current = Third;
+    public const int Current = Fourth;
 }

@@ -19,6 +19,12 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     /// <summary>Null if phrases simply compare the positions of the tokens.</summary>
     public PhraseRules? Phrases { get; init; }
 
+    /// <summary>The analyzer of BM25 queries. It may emit only some of the tokens that a stored text would have.</summary>
+    internal TextAnalyzer ForRanking { get => field ?? this; init; }
+
+    /// <summary>Likewise, the analyzer of text_match queries.</summary>
+    internal TextAnalyzer ForMatching { get => field ?? this; init; }
+
     /// <summary>Whether the tokens of ASCII text are exactly its runs of letters and digits, in lowercase.</summary>
     internal bool IsStandard { get; init; }
 

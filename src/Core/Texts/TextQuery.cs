@@ -18,7 +18,7 @@ public sealed class TextQuery
     private TextQuery(TextAnalyzer analyzer, string text, int minimum, long? slop, PhraseRules? rules = null)
     {
         _analyzer = analyzer;
-        var tokens = analyzer.Places(text).ToList();
+        var tokens = analyzer.ForMatching.Places(text).ToList();
         slop = tokens.Count > 1 ? slop : null; // A phrase of one word is found wherever the word is.
         _places = tokens.GroupBy(t => t.Token, StringComparer.Ordinal)
             .ToFrozenDictionary(g => g.Key, g => g.Select(t => t.Place).ToImmutableArray(), StringComparer.Ordinal);

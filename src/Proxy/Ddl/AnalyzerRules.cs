@@ -21,10 +21,16 @@ internal sealed class AnalyzerRules(Func<CancellationToken, ValueTask<int?>>? re
         WithVersion(field, await DefaultVersionAsync(ct));
 
     /// <summary>A request that names no version must keep working during a rolling upgrade.</summary>
-    private async ValueTask<int> DefaultVersionAsync(CancellationToken ct) =>
-        readClusterVersion is not null && await readClusterVersion(ct) is < ProtocolVersion.Third
-            ? AnalyzerVersions.Second
-            : AnalyzerVersions.Current;
+    public async ValueTask<int> DefaultVersionAsync(CancellationToken ct)
+    {
+        var clusterVersion = readClusterVersion is null ? null : await readClusterVersion(ct);
+        return clusterVersion switch
+        {
+            < ProtocolVersion.Third => AnalyzerVersions.Second,
+            < ProtocolVersion.Eighth => AnalyzerVersions.Third,
+            _ => AnalyzerVersions.Current,
+        };
+    }
 
     /// <summary>The given version, unless the request names one, as a described or restored schema does.</summary>
     private static FieldSchema WithVersion(FieldSchema field, int version)

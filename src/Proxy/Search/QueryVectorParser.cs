@@ -37,7 +37,8 @@ internal static class QueryVectorParser
         var placeholder = group.Placeholders[0];
         if (field.Function is { } function)
         {
-            return Texts(placeholder, field, FieldAnalyzers.Of(schema.Find(function.Input)!).Named(plan.AnalyzerName), queriesMax, ct);
+            var analyzer = FieldAnalyzers.Of(schema.Find(function.Input)!).Named(plan.AnalyzerName);
+            return Texts(placeholder, field, analyzer.ForRanking, queriesMax, ct);
         }
 
         if (field.IsVectorList)

@@ -69,11 +69,12 @@ internal sealed class TextHighlighter
                 ? schema.Find(function.Input)!
                 : throw MiniMilvusException.Invalid("highlight_search_text: expected a full-text search, "
                     + $"found one on field '{searched.Name}' of type {searched.WireType}");
-            terms.Add((input, [.. PlaceholderGroup.Parser.ParseFrom(placeholders).Placeholders[0].Values.Select(v => v.ToStringUtf8())]));
+            var texts = PlaceholderGroup.Parser.ParseFrom(placeholders).Placeholders[0].Values.Select(v => v.ToStringUtf8());
+            terms.Add(new Marked(input, [.. texts], IsSearchText: true));
         }
 
         var sources = terms.GroupBy(t => t.Field.Id)
-            .Select(g => new Source(g.First().Field, [.. g.Select(t => t.Texts)], plan.AnalyzerName));
+            .Select(g => new Source(g.First().Field, [.. g], plan.AnalyzerName));
         return terms.Count > 0
             ? new TextHighlighter(schema, [.. sources], parameters)
             : throw MiniMilvusException.Invalid("highlighter: expected highlight_search_text or a highlight_query, found neither");
@@ -153,7 +154,7 @@ internal sealed class TextHighlighter
     /// <summary>
     /// What text_match looked for, to be given once more: <c>[{"type": "TextMatch", "field": "text", "text": "red fox"}]</c>.
     /// </summary>
-    private static IEnumerable<(FieldSchema Field, string[] Texts)> Queries(string? json, CollectionSchema schema)
+    private static IEnumerable<Marked> Queries(string? json, CollectionSchema schema)
     {
         if (json is null)
         {
@@ -171,7 +172,7 @@ internal sealed class TextHighlighter
         }
     }
 
-    private static (FieldSchema Field, string[] Texts) Query(JsonElement query, CollectionSchema schema)
+    private static Marked Query(JsonElement query, CollectionSchema schema)
     {
         var (type, name) = (query.GetProperty("type").GetString(), query.GetProperty("field").GetString() ?? "");
         if (type != "TextMatch")
@@ -180,7 +181,7 @@ internal sealed class TextHighlighter
         }
 
         return schema.Find(name) is { WireType: Core.Schema.DataType.VarChar } field
-            ? (field, [query.GetProperty("text").GetString() ?? ""])
+            ? new Marked(field, [query.GetProperty("text").GetString() ?? ""], IsSearchText: false)
             : throw MiniMilvusException.Invalid(ErrorReason.FieldNotFound, $"highlight_query: expected a VarChar field, found '{name}'");
     }
 
@@ -211,13 +212,20 @@ internal sealed class TextHighlighter
             : throw MiniMilvusException.Invalid($"{key}: expected a number of at least {least}, found {number}");
     }
 
+    /// <summary>The text of a search or of a text_match.</summary>
+    /// <param name="Texts">One text for all queries, or one for each.</param>
+    private sealed record Marked(FieldSchema Field, string[] Texts, bool IsSearchText)
+    {
+        public IEnumerable<string> TermsOf(int query, TextAnalyzer analyzer, CancellationToken ct) =>
+            (IsSearchText ? analyzer.ForRanking : analyzer.ForMatching).Tokens(QueryText.Admit(Texts[Texts.Length == 1 ? 0 : query], ct));
+    }
+
     /// <summary>A text field and what is marked in it.</summary>
-    /// <param name="Texts">Each list has one text for all queries, or one for each.</param>
-    private sealed record Source(FieldSchema Field, ImmutableArray<string[]> Texts, string? AnalyzerName)
+    private sealed record Source(FieldSchema Field, ImmutableArray<Marked> Texts, string? AnalyzerName)
     {
         public FieldAnalyzers Analyzers { get; } = FieldAnalyzers.Of(Field);
 
         public HashSet<string> TermsOf(int query, CancellationToken ct) =>
-            [.. Texts.SelectMany(texts => Analyzers.Named(AnalyzerName).Tokens(QueryText.Admit(texts[texts.Length == 1 ? 0 : query], ct)))];
+            [.. Texts.SelectMany(marked => marked.TermsOf(query, Analyzers.Named(AnalyzerName), ct))];
     }
 }

@@ -76,7 +76,8 @@ static async Task<string> SearchAsync(MilvusCollection notes)
 {
     ReadOnlyMemory<float>[] vectors = [new[] { 0f, 1f }];
     var vector = await notes.SearchAsync("vector", vectors, SimilarityMetricType.Ip, 1, new() { Expression = "id > 0" });
-    var text = await notes.SearchAsync("words", ["ＳＴＲＡＳＳＥ"], 2, new() { Expression = "text_match(text, 'CAFÉ')" });
+    var filter = "text_match(text, 'CAFÉ') and phrase_match(text, '北京')";
+    var text = await notes.SearchAsync("words", ["ＳＴＲＡＳＳＥ"], 2, new() { Expression = filter });
     var hybrid = await notes.HybridSearchAsync(
         [new TextAnnSearchRequest("words", ["café"], 2), new VectorAnnSearchRequest<float>("vector", vectors, SimilarityMetricType.Ip, 2)],
         new RrfReranker(), 2);

@@ -30,8 +30,10 @@ public static class ProtocolVersion
     /// <summary>Adds iterator tokens that keep the metric and the BM25 statistics of their first page.</summary>
     internal const int Seventh = 7;
 
-    /// <summary>Adds upserts with a replace filter. It also excludes the proxies whose inserts do not replace rows.</summary>
-    internal const int Eighth = 8;
+    /// <summary>
+    /// Adds upserts with a replace filter, and analyzer version 4. It also excludes the proxies whose inserts do not replace rows.
+    /// </summary>
+    public const int Eighth = 8;
 
     /// <summary>The version of this release.</summary>
     public const int Current = Eighth;
