@@ -29,6 +29,9 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
     /// <summary>Null for a node of an older release.</summary>
     public CorpusStatistics? Statistics { get; set; }
 
+    /// <summary>Makes searches approximate: whether a search misses the row with this key.</summary>
+    public Func<SearchRequest, PrimaryKey, bool> Misses { get; set; } = (_, _) => false;
+
     public int Progress { get; set; } = 100;
 
     public PrewarmProgress? Prewarm { get; set; }
@@ -40,6 +43,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         Searches.Add(request);
         await BeforeAnswer(ct);
         var rows = Rows(request.Collection, request.Channels, request.Partitions, request.Filter);
+        rows.RemoveAll(r => Misses(request, r.Batch.KeyAt(r.Row)));
         var counts = ImmutableArray.CreateBuilder<int>();
         var hits = new List<(RowBatch Batch, int Row, float Score)>();
         var dim = request.Queries.Length / request.QueryCount;

@@ -88,7 +88,8 @@ public sealed class PlanCacheTests
         await using var world = new Harness();
         await world.LoadedAsync(Create("c"));
         var request = SearchOf("c", [0, 0], 5, ("offset", "2"));
-        Assert.Equal(7, (await RepeatAsync(world, request)).TopK);
+        await world.Service.Insert(Rows("c", 0, 10), world.Call());
+        Assert.Equal(20, (await RepeatAsync(world, request)).TopK);
         var hybrid = new HybridSearchRequest { CollectionName = "c", Requests = { request } };
         hybrid.RankParams.Add([Pair("strategy", "rrf"), Pair("limit", "5")]);
         Ok((await world.Service.HybridSearch(hybrid, world.Call())).Status);

@@ -113,8 +113,8 @@ public sealed class SearchTests
             new TemplateValue { ArrayVal = new TemplateArrayValue { LongData = new LongArray { Data = { 1, 2, 3, 4, 5 } } } };
         var result = await world.Service.Search(request, world.Call());
         Ok(result.Status);
-        var sent = Assert.Single(world.Node.Searches);
-        Assert.Equal((8, 99, 0.2f, 0.9f, true), (sent.TopK, sent.Ef, sent.Radius, sent.RangeFilter, sent.IgnoreGrowing));
+        var sent = world.Node.Searches[0];
+        Assert.Equal((5, 99, 0.2f, 0.9f, true), (sent.TopK, sent.Ef, sent.Radius, sent.RangeFilter, sent.IgnoreGrowing));
         Assert.Contains("[1, 2, 3, 4, 5]", sent.Filter, StringComparison.Ordinal);
         Assert.Equal([2L], result.Results.Topks);
         Assert.All(result.Results.Scores, s => Assert.Equal(MathF.Round(s, 2), s));
@@ -205,7 +205,7 @@ public sealed class SearchTests
         request.OutputFields.Add("*");
         var result = await world.Service.Search(request, world.Call());
         Ok(result.Status);
-        Assert.Equal(2, world.Node.Searches.Count);
+        Assert.Equal([4, 4, 16, 16], world.Node.Searches.Select(s => s.TopK));
         Assert.Equal([1f, 1f, 4f, 4f], result.Results.Scores);
         Assert.Equal([49L, 51L, 48L, 52L], result.Results.Ids.IntId.Data);
         Assert.Equal(result.Results.Ids.IntId.Data, result.Results.FieldsData[0].Scalars.LongData.Data);
@@ -217,9 +217,9 @@ public sealed class SearchTests
     {
         var a = Result([1, 3], [0.9f, 0.5f]);
         var b = Result([3, 2], [0.9f, 0.9f]);
-        var merged = ResultReducer.Reduce([a, b], 1, MetricType.IP, 0, 10);
+        var merged = ResultReducer.Reduce([a, b], 1, MetricType.IP, 10);
         Assert.Equal([1L, 3L, 2L], ((ScalarColumn<long>)merged.Keys).Values.ToArray());
-        var swapped = ResultReducer.Reduce([b, a], 1, MetricType.IP, 0, 10);
+        var swapped = ResultReducer.Reduce([b, a], 1, MetricType.IP, 10);
         Assert.Equal([1L, 3L, 2L], ((ScalarColumn<long>)swapped.Keys).Values.ToArray());
     }
 
@@ -228,7 +228,7 @@ public sealed class SearchTests
     {
         var broken = Result([1, 3], [0.9f, 0.5f]) with { Counts = [1] };
         Assert.Equal(
-            ErrorKind.Internal, Assert.Throws<MiniMilvusException>(() => ResultReducer.Reduce([broken], 1, MetricType.IP, 0, 10)).Kind);
+            ErrorKind.Internal, Assert.Throws<MiniMilvusException>(() => ResultReducer.Reduce([broken], 1, MetricType.IP, 10)).Kind);
     }
 
     [Fact]

@@ -19,9 +19,9 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
     public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, Boosts boosts, ReadSnapshot snapshot, CancellationToken ct)
     {
         var fields = search.Fields.Union(boosts.Fields).ToImmutableArray();
-        var all = await searcher.SearchAsync(Wide(search.Plan.TopK * Spare, search.Filter), snapshot, ct);
+        var all = await searcher.SearchAsync(Wide(search.Plan.Limit * Spare, search.Filter), snapshot, ct);
         var lifted = await SearchBudget.RunAllAsync(boosts.Functions.Select(b => b.Filter).OfType<FilterExpression>(),
-            f => searcher.SearchAsync(Wide(search.Plan.TopK, search.Filter.And(f)), snapshot, ct).AsTask());
+            f => searcher.SearchAsync(Wide(search.Plan.Limit, search.Filter.And(f)), snapshot, ct).AsTask());
         ImmutableArray<SearchResult> found = [all, .. lifted];
         var keys = found.SelectMany(r => Enumerable.Range(0, r.Keys.Count).Select(row => RowBatch.KeyOf(r.Keys, row))).ToHashSet();
         var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, keys, snapshot, ct));
@@ -30,7 +30,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
         PreparedSearch Wide(int rows, SearchFilter filter)
         {
             rows = Math.Min(rows, options.ResultWindowMax);
-            var plan = search.Plan with { Limit = rows, Offset = 0 };
+            var plan = search.Plan with { Limit = rows };
             return search with { Plan = plan, Filter = filter, Fields = fields };
         }
     }
@@ -78,7 +78,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
             }
 
             var ranked = (plan.Metric.IsDistance() ? hits.OrderBy(h => h.Value.Score) : hits.OrderByDescending(h => h.Value.Score))
-                .ThenBy(h => h.Key).Skip(plan.Offset).Take(plan.Limit).Select(h => h.Value).ToList();
+                .ThenBy(h => h.Key).Take(plan.Limit).Select(h => h.Value).ToList();
             counts.Add(ranked.Count);
             picks.AddRange(ranked.Select(h => h.Pick));
             scores.AddRange(ranked.Select(h => h.Score));

@@ -69,10 +69,8 @@ internal sealed class DecayRanker
         }
     }
 
-    /// <param name="result">The hits of offset + limit.</param>
     /// <param name="metric">Distances count as similarities, as in a weighted ranking.</param>
-    /// <param name="offset">Of the new order.</param>
-    public SearchResult Rank(SearchResult result, MetricType metric, int offset)
+    public SearchResult Rank(SearchResult result, MetricType metric)
     {
         var values = result.Columns.First(c => c.Field == Field);
         var (counts, picks, scores) = (ImmutableArray.CreateBuilder<int>(), new List<RowPick>(), ImmutableArray.CreateBuilder<float>());
@@ -81,7 +79,7 @@ internal sealed class DecayRanker
         {
             var ranked = Enumerable.Range(first, count)
                 .Select(row => (Row: row, Score: (float)(Similarity(result.Scores[row], metric) * FactorOf(values, row))))
-                .OrderByDescending(hit => hit.Score).Skip(offset).ToList();
+                .OrderByDescending(hit => hit.Score).ToList();
             counts.Add(ranked.Count);
             picks.AddRange(ranked.Select(hit => new RowPick(0, hit.Row)));
             scores.AddRange(ranked.Select(hit => hit.Score));

@@ -9,8 +9,8 @@ using MiniMilvus.Proxy.Reading;
 namespace MiniMilvus.Proxy.Search;
 
 /// <summary>
-/// The output fields that a hybrid search fetches after fusion, for its final rows only. Its searches return each candidate's
-/// <see cref="RowAddress"/> in their place.
+/// The output fields that a hybrid search or a later page fetches after ranking, for its final rows only. Its searches return each
+/// candidate's <see cref="RowAddress"/> in their place.
 /// </summary>
 internal sealed class DeferredFields(ImmutableArray<FieldId> all, ImmutableArray<FieldId> fields)
 {
@@ -22,6 +22,13 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> all, ImmutableArray
 
     /// <summary>The fields that the searches return.</summary>
     public ImmutableArray<FieldId> Early { get; } = [.. all.RemoveRange(fields), RowAddress.SegmentField, RowAddress.RowField];
+
+    public ImmutableArray<FieldId> Later => fields;
+
+    /// <summary>Whether ranking can do without the field.</summary>
+    public static bool CanWait(FieldSchema field, RankFunctions functions, Grouping? grouping) =>
+        !field.IsPrimaryKey && field.Id != functions.Decay?.Field && field.Id != grouping?.Key.Field.Id
+        && functions.Boosts?.Fields.Contains(field.Id) != true;
 
     /// <summary>Returns null if too little would be saved.</summary>
     /// <param name="fields">The output fields that ranking does not need.</param>

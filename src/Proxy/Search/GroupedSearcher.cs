@@ -17,13 +17,13 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
 
     public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, Grouping grouping, ReadSnapshot snapshot, CancellationToken ct)
     {
-        var groups = search.Plan.TopK;
+        var groups = search.Plan.Limit;
         // Some to spare, but for vectors, which are most of an answer: later rounds find what is missing.
-        var spare = search.Fields.Any(f => search.Collection.Schema.Find(f) is { IsVector: true }) ? 1L : 2L;
+        var spare = search.Fields.Concat(search.LaterFields).Any(f => search.Collection.Schema.Find(f) is { IsVector: true }) ? 1L : 2L;
         var rows = (int)Math.Min(Math.Max(RowsMin / search.Queries.Count, spare * groups * grouping.Size), options.ResultWindowMax);
         var wide = search with
         {
-            Plan = search.Plan with { Grouping = null, Limit = rows, Offset = 0 },
+            Plan = search.Plan with { Grouping = null, Limit = rows },
             Fields = search.Fields.Contains(grouping.Key.Field.Id) ? search.Fields : search.Fields.Add(grouping.Key.Field.Id),
         };
         var results = new List<SearchResult> { await searcher.SearchAsync(wide, snapshot, ct) };
@@ -37,7 +37,7 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
             await CompleteAsync(wide with { Queries = search.Queries.At(query) }, all, results, snapshot, ct);
         }
 
-        return Assemble(found, results, search.Plan);
+        return Assemble(found, results);
     }
 
     private async ValueTask CompleteAsync(
@@ -63,9 +63,9 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
         }
     }
 
-    private static SearchResult Assemble(List<FoundGroups> found, List<SearchResult> results, SearchPlan plan)
+    private static SearchResult Assemble(List<FoundGroups> found, List<SearchResult> results)
     {
-        var picks = found.Select(f => f.Groups.Skip(plan.Offset).Take(plan.Limit).SelectMany(g => g.Members).ToList()).ToList();
+        var picks = found.Select(f => f.Groups.SelectMany(g => g.Members).ToList()).ToList();
         var all = ResultReducer.Pick([.. results], [.. picks.Select(p => p.Count)], [.. picks.SelectMany(p => p)]);
         return all with { Snapshot = results[0].Snapshot };
     }

@@ -86,9 +86,8 @@ internal sealed class HybridSearchHandler(
         var timestamp = await timestamps.ResolveAsync(level, collection, ct);
         searcher.Report(Station.ReadTimestampChosen, collection, timestamp, 1);
         var deferred = DeferredFields.Of(fields,
-            output.Fields.Where(f => !f.IsPrimaryKey && f.Id != functions.Decay?.Field && f.Id != ranking.Grouping?.Key.Field.Id
-                && functions.Boosts?.Fields.Contains(f.Id) != true),
-            discarded: (searches.Sum(s => (long)s.Plan.TopK) - limit) * queries * (ranking.Grouping?.Size ?? 1));
+            output.Fields.Where(f => DeferredFields.CanWait(f, functions, ranking.Grouping)),
+            discarded: (searches.Sum(s => (long)s.Plan.Limit) - limit) * queries * (ranking.Grouping?.Size ?? 1));
         var hybrid = new HybridPlan(searches, functions.Boosts, ranking, deferred, offset, limit);
         var ranked = await timestamps.ReadAsync(level, collection, timestamp, snapshot => _hybrid.SearchAsync(hybrid, snapshot, ct), ct);
         return times.Format(Searcher.Answer(collection, output, ranked, limit, rounding, ranking.Grouping));

@@ -20,6 +20,9 @@ internal sealed record PreparedSearch(
     /// <summary>Whose vectors the queries are to be; null = they are there.</summary>
     public NamedQueryRows? Rows { get; init; }
 
+    /// <summary>The fields that a later page fetches afterwards. Its searches must otherwise run as those of the first page did.</summary>
+    public ImmutableArray<FieldId> LaterFields { get; init; } = [];
+
     /// <summary>For a BM25 iterator that an earlier release began or may continue. Its scores must not change between pages.</summary>
     public bool ScoresEachShardAlone { get; init; }
 

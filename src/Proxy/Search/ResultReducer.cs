@@ -10,18 +10,18 @@ namespace MiniMilvus.Proxy.Search;
 
 /// <summary>
 /// Merges the hits of several query nodes. For each query it orders them best first, breaks ties by primary key, keeps each key (or list
-/// element) once (Q5), and applies the offset and limit.
+/// element) once (Q5), and applies the limit.
 /// </summary>
 internal static class ResultReducer
 {
-    public static SearchResult Reduce(ImmutableArray<SearchResult> results, int queries, MetricType metric, int offset, int limit)
+    public static SearchResult Reduce(ImmutableArray<SearchResult> results, int queries, MetricType metric, int limit)
     {
         foreach (var result in results)
         {
             CheckShape(result, queries);
         }
 
-        if (results is [var only] && offset == 0 && only.Counts.All(c => c <= limit))
+        if (results is [var only] && only.Counts.All(c => c <= limit))
         {
             return only; // A single node's result is already sorted and deduplicated.
         }
@@ -34,20 +34,11 @@ internal static class ResultReducer
         {
             seen.Clear();
             var before = picks.Count;
-            for (var skip = offset; picks.Count - before < limit && Best(sources, query, metric) is { } pick;)
+            while (picks.Count - before < limit && Best(sources, query, metric) is { } pick)
             {
                 var source = sources[pick.Source];
                 source.Next[query]++;
-                if (!seen.Add((RowBatch.KeyOf(source.Result.Keys, pick.Row), ElementOf(source.Result, pick.Row))))
-                {
-                    continue;
-                }
-
-                if (skip > 0)
-                {
-                    skip--;
-                }
-                else
+                if (seen.Add((RowBatch.KeyOf(source.Result.Keys, pick.Row), ElementOf(source.Result, pick.Row))))
                 {
                     picks.Add(pick);
                 }

@@ -27,6 +27,7 @@ internal sealed class SearchHandler(
     ProxyOptions options)
 {
     private readonly BoostedSearcher _boosted = new(searcher, retriever, options);
+    private readonly OffsetPages _pages = new(retriever, options);
     private volatile int _clusterVersion = readClusterVersion is null ? ProtocolVersion.Current : ProtocolVersion.First;
 
     /// <param name="client">The client's user-agent header.</param>
@@ -54,17 +55,18 @@ internal sealed class SearchHandler(
         var level = ConsistencyOf(request, plan, iterator);
         var partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp);
         var fields = FieldsOf(output, plan.Order, functions.Decay, highlighter);
-        var reach = functions.Decay is null ? plan : plan with { Limit = plan.TopK, Offset = 0 }; // The offset applies after the decay.
-        var search = new PreparedSearch(collection, reach, queries, filter, fields, partitions) { Rows = rows, Budget = budget };
+        var search = new PreparedSearch(collection, plan, queries, filter, fields, partitions) { Rows = rows, Budget = budget };
         searcher.Report(Station.SearchRequested, collection, Timestamp.Zero, queries.Count);
         var guarantee = await timestamps.ResolveAsync(level, collection, ct);
         searcher.Report(Station.ReadTimestampChosen, collection, guarantee, 1);
 
         var result = await timestamps.ReadAsync(level, collection, guarantee, ReadAsync, ct);
 
-        result = plan.Order is { } order ? ResultReducer.InOrder(result, order, ct)
-            : functions.Decay is { } decay ? decay.Rank(result, plan.Metric, plan.Offset)
-            : result;
+        if (plan.Order is { } order)
+        {
+            result = ResultReducer.InOrder(result, order, ct);
+        }
+
         var answer = Searcher.Answer(collection, output, result, plan.Limit, plan.RoundDecimal, plan.Grouping);
         answer.Results.SearchIteratorV2Results = iterator?.Next(result, plan.Metric);
         highlighter?.AddTo(answer.Results, result, budget, ct);
@@ -82,24 +84,32 @@ internal sealed class SearchHandler(
 
             var names = request.PartitionNames;
             var page = snapshot.HasLeftFirstPage ? search with { Partitions = Catalog.PartitionsToRead(collection, names) } : search;
-            var found = await ReadOnceAsync(page, functions.Boosts, iterator, snapshot, ct);
+            var found = await ReadOnceAsync(page, functions, iterator, snapshot, ct);
 
             // Later pages will see an import that ended while the first page was read, so the first page must see it too (S12).
             return level is { IsIterator: true, IsExact: false }
                 && await catalog.PartitionsSinceAsync(collection, names, partitions, found.Snapshot, ct) is { } more
-                ? await ReadOnceAsync(search with { Partitions = more }, functions.Boosts, iterator, snapshot, ct)
+                ? await ReadOnceAsync(search with { Partitions = more }, functions, iterator, snapshot, ct)
                 : found;
         }
     }
 
     private async ValueTask<SearchResult> ReadOnceAsync(
-        PreparedSearch search, Boosts? boosts, SearchIterator? iterator, ReadSnapshot snapshot, CancellationToken ct)
+        PreparedSearch search, RankFunctions functions, SearchIterator? iterator, ReadSnapshot snapshot, CancellationToken ct)
     {
         search = search.Rows is { } rows ? await rows.ReadAsync(search, retriever, snapshot, ct) : search;
         return iterator is not null ? await iterator.ReadAsync(search, searcher, snapshot, options, ct)
-            : boosts is not null ? await _boosted.SearchAsync(search, boosts, snapshot, ct)
+            : search.Plan.Offset == 0 ? await RankAsync(search, functions, snapshot, ct)
+            : await _pages.ReadAsync(search, functions, snapshot, stage => RankAsync(stage, functions, snapshot, ct), ct);
+    }
+
+    private async ValueTask<SearchResult> RankAsync(
+        PreparedSearch search, RankFunctions functions, ReadSnapshot snapshot, CancellationToken ct)
+    {
+        var found = functions.Boosts is { } boosts ? await _boosted.SearchAsync(search, boosts, snapshot, ct)
             : search.Plan.Grouping is { } grouping ? await grouped.SearchAsync(search, grouping, snapshot, ct)
             : await searcher.SearchAsync(search, snapshot, ct);
+        return functions.Decay?.Rank(found, search.Plan.Metric) ?? found;
     }
 
     /// <summary>Any proxy and any query node may serve a later page, so all must understand the token.</summary>

@@ -16,6 +16,7 @@ internal sealed record SearchPlan
     public required FieldSchema Field { get; init; }
     public required MetricType Metric { get; init; }
     public required int Limit { get; init; }
+    /// <summary>Applied by <see cref="OffsetPages"/> alone.</summary>
     public int Offset { get; init; }
     public SearchOptions Options { get; init; }
     public int RoundDecimal { get; init; } = NoRounding;
@@ -24,9 +25,6 @@ internal sealed record SearchPlan
     public RowOrder? Order { get; init; }
     /// <summary>Selects the analyzer of the query text on a field with multi_analyzer_params.</summary>
     public string? AnalyzerName { get; init; }
-
-    /// <summary>What to ask of each query node.</summary>
-    public int TopK => Limit + Offset;
 
     /// <param name="isPart">One search of a hybrid search: the offset is that of the whole, and clients repeat it here.</param>
     public static SearchPlan Of(RequestParams parameters, CollectionRecord collection, ProxyOptions options, bool isPart)
@@ -58,7 +56,7 @@ internal sealed record SearchPlan
             Metric = metric,
             Limit = limit,
             Offset = offset,
-            Options = SearchOptionsParser.Parse(parameters, metric, limit + offset) with
+            Options = SearchOptionsParser.Parse(parameters, metric, limit) with
             {
                 // Reranking and grouping work on rows, each of which counts once, with its best vector.
                 IsByElement = field.IsVectorList && metric.OfVectors() is null && !isPart && grouping is null,

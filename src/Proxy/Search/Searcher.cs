@@ -31,7 +31,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
                 : null,
         };
         var results = await reader.ReadAsync(collection, snapshot, read, ct);
-        var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Offset, plan.Limit);
+        var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Limit);
         search.Budget.Charge(reduced);
         metrics.Searched(queries.Count, reduced.Cost.DistancesComputed);
         Report(Station.ResultReduced, collection, reduced.Snapshot, reduced.Keys.Count);
@@ -98,7 +98,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         Partitions = search.Partitions,
         VectorField = search.Plan.Field.Id,
         Metric = search.Plan.Metric,
-        TopK = search.Plan.TopK,
+        TopK = search.Plan.Limit,
         Queries = search.Queries.Values,
         QueryCount = search.Queries.Count,
         ByteQueries = search.Queries.Bytes,
