@@ -1,6 +1,9 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
+using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Storage.Objects;
+using static MiniMilvus.Host.Tests.Compatibility.SampleRequests;
 
 namespace MiniMilvus.Host.Tests;
 
@@ -60,6 +63,41 @@ public sealed class UnitVectorRangeTests : IAsyncLifetime
         Assert.Equal([(1, length * length), (0, length)], await SearchAsync(type, [Axis(length)], 1, 2));
 
         static float[] Axis(float length) => [length, .. new float[63]];
+    }
+
+    [Fact]
+    public async Task Iterator_and_pages_return_each_row_once_if_many_scores_are_lowered_to_1()
+    {
+        await _server.InitializeAsync();
+        var random = new Random(2);
+        var center = UnitVector(random);
+        var vectors = Enumerable.Range(0, Rows).Select(_ => center.Select(x => x * (0.998f + (0.005f * random.NextSingle()))).ToArray());
+        await CreateAsync("IP", [.. vectors]);
+        var halves = new PlaceholderValue { Tag = "$0", Type = PlaceholderType.Float16Vector };
+        halves.Values.Add(ByteString.CopyFrom(MemoryMarshal.AsBytes<Half>(Array.ConvertAll(center, x => (Half)x))));
+        var all = await PageAsync(("topk", $"{Rows}"));
+        Assert.InRange(all.Scores.Count(score => score == 1), 5, Rows - 5);
+
+        var token = "";
+        foreach (var (page, expected) in all.Ids.IntId.Data.Chunk(3).Index())
+        {
+            var next = await PageAsync(("topk", "3"), ("iterator", "true"), ("search_iter_v2", "true"), ("search_iter_id", token));
+            token = next.SearchIteratorV2Results.Token;
+            Assert.Equal(expected, next.Ids.IntId.Data);
+            Assert.Equal(expected, (await PageAsync(("topk", "3"), ("offset", $"{3 * page}"))).Ids.IntId.Data);
+        }
+
+        async Task<Contracts.Wire.Schema.SearchResultData> PageAsync(params (string Key, string Value)[] parameters)
+        {
+            var answer = await _server.Grpc.SearchAsync(new()
+            {
+                CollectionName = "c",
+                PlaceholderGroup = new PlaceholderGroup { Placeholders = { halves } }.ToByteString(),
+                SearchParams = { Pair("anns_field", "Float16Vector"), parameters.Select(p => Pair(p.Key, p.Value)) },
+            });
+            Succeeded(answer.Status);
+            return answer.Results;
+        }
     }
 
     private static float[] UnitVector(Random random)

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -40,5 +41,29 @@ public sealed class TopHitsTests
             Assert.Equal(expected, top.Sorted());
             Assert.Equal(expected.Count == k ? expected[^1].Score : null, top.Threshold);
         }
+    }
+
+    [Theory]
+    [InlineData(MetricType.MaxSimIP, DataType.BFloat16Vector, 2.007f, 2)]
+    [InlineData(MetricType.MaxSimIP, DataType.BFloat16Vector, 2.01f, 2.01f)]
+    [InlineData(MetricType.MaxSimIP, DataType.FloatVector, 2.0001f, 2.0001f)]
+    [InlineData(MetricType.MaxSimCosine, DataType.FloatVector, 2.000001f, 2)]
+    [InlineData(MetricType.MaxSimL2, DataType.BFloat16Vector, 2.000001f, 2.000001f)]
+    public void Exact_match_of_two_unit_vectors_scores_2(MetricType metric, DataType type, float score, float expected)
+    {
+        var field = new FieldSchema { Id = default, Name = "v", Type = default, DeclaredType = DataType.ArrayOfVector, Dim = 2 };
+        var request = new SearchRequest
+        {
+            Collection = World.Collection,
+            Channels = [],
+            VectorField = default,
+            Metric = metric,
+            TopK = 1,
+            Queries = default,
+            ByteQueries = [MemoryMarshal.AsBytes<float>([1, 0, 0, 1]).ToArray()],
+            QueryCount = 1,
+            Guarantee = default,
+        };
+        Assert.Equal(expected, ScoreCeiling.Of(request, field with { ElementType = type }, query: 0).Apply(score));
     }
 }
