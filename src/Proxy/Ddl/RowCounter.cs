@@ -15,7 +15,7 @@ namespace MiniMilvus.Proxy.Ddl;
 /// </summary>
 internal sealed class RowCounter(Catalog catalog, ReadTimestampResolver timestamps, Retriever retriever)
 {
-    /// <summary>The key of a collection's size in the status. Clients return all statistics to their callers, who expect only one.</summary>
+    /// <summary>The key of a collection's size in the status. Programs expect the row count as the only statistic.</summary>
     public const string FileBytes = "minimilvus.file_bytes";
 
     public async ValueTask<GetCollectionStatisticsResponse> StatisticsAsync(string database, string name, CancellationToken ct)

@@ -10,8 +10,8 @@ using MiniMilvus.Maintenance.Backups;
 namespace MiniMilvus.Host.Cli.Import;
 
 /// <summary>
-/// <c>minimilvus import</c>: reads local files twice. The first pass checks every row, so that a bad file writes nothing. The second inserts
-/// them. Each row has a key and replaces itself (S17), so an interrupted import can be repeated.
+/// <c>minimilvus import</c>: reads local files twice. The first pass checks every row, so that a bad file writes nothing. The second
+/// inserts them. Each row has a key and replaces itself (S17), so an interrupted import can be repeated.
 /// </summary>
 /// <param name="groups">The files, in the groups that are read together.</param>
 internal sealed class ImportVerb(
