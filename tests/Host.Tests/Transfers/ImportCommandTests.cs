@@ -57,6 +57,26 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
     }
 
     [Fact]
+    public async Task Rows_go_to_their_partitions_which_are_created_and_unfilled_fields_are_reported()
+    {
+        await _commands.PostAsync("collections/create", "placed", """ "dimension": 2 """);
+        await _commands.PostAsync(
+            "collections/fields/add", "placed", """ "schema": {"fieldName": "year", "dataType": "Int64", "nullable": true} """);
+        var path = _commands.Save("rows.csv", "id,vector,$partition", "1,\"[1,1]\",new", "2,\"[2,1]\",", "1,\"[3,1]\",_default");
+
+        await _commands.ImportAsync("placed", path);
+
+        Assert.Equal(
+            [
+                """{"id":1,"vector":[3,1],"year":null,"$partition":"_default"}""",
+                """{"id":2,"vector":[2,1],"year":null,"$partition":"_default"}""",
+                """{"id":1,"vector":[1,1],"year":null,"$partition":"new"}""",
+            ],
+            await _commands.ExportAsync("placed"));
+        Assert.EndsWith("fields that a file did not fill: year\n", $"{_commands.Messages}", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Missing_unknown_and_empty_inputs_exit_with_2()
     {
         await _commands.PostAsync("collections/create", "inputs", """ "dimension": 2 """);
@@ -93,7 +113,8 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
 
         _commands.Invoker = server.Invoker;
         await _commands.ImportAsync(idType, _commands.Save("moved/rows.jsonl", rows));
-        await _commands.ImportAsync(idType, _commands.Save("rows.jsonl", """{"vector": [1, 1], "n": -1}""", """{"id": "5", "vector": [1, 1], "n": -2}"""));
+        _commands.Save("rows.jsonl", """{"vector": [1, 1], "n": -1}""", """{"id": "5", "vector": [1, 1], "n": -2}""");
+        await _commands.ImportAsync(idType, path);
 
         var stored = (await _commands.ExportAsync(idType)).Select(line => JsonElement.Parse(line)).ToList();
         Assert.Equal(Enumerable.Range(-2, TwoChunks + 2), stored.Select(row => row.GetProperty("n").GetInt32()).Order());

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
@@ -74,7 +75,9 @@ public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) 
                 new FieldData { FieldName = "id", Type = DataType.Int64, Scalars = new() { LongData = new() { Data = { id } } } },
                 new FieldData
                 {
-                    FieldName = "vector", Type = DataType.FloatVector, Vectors = new() { Dim = 2, FloatVector = new() { Data = { 1, 2 } } },
+                    FieldName = "vector",
+                    Type = DataType.FloatVector,
+                    Vectors = new() { Dim = 2, FloatVector = new() { Data = { 1, 2 } } },
                 },
                 Json("doc", document),
                 Json("$meta", keys[id % keys.Length]),
@@ -84,8 +87,12 @@ public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) 
 
         await AssertRoundTripsAsync("odd");
 
-        static FieldData Json(string name, string text) =>
-            new() { FieldName = name, Type = DataType.Json, Scalars = new() { JsonData = new() { Data = { ByteString.CopyFromUtf8(text) } } } };
+        static FieldData Json(string name, string text) => new()
+        {
+            FieldName = name,
+            Type = DataType.Json,
+            Scalars = new() { JsonData = new() { Data = { ByteString.CopyFromUtf8(text) } } },
+        };
     }
 
     private async Task AssertRoundTripsAsync(string source)
@@ -120,12 +127,14 @@ public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) 
         {
             foreach (var fields in new[] { "*", "$meta" }.Take(isDynamic ? 2 : 1))
             {
-                var query = new QueryRequest { CollectionName = name, OutputFields = { fields }, ConsistencyLevel = ConsistencyLevel.Strong };
+                var query = new QueryRequest { CollectionName = name, ConsistencyLevel = ConsistencyLevel.Strong };
+                query.OutputFields.Add(fields);
                 query.PartitionNames.Add(partitions.Count > 1 ? partition : "");
                 query.QueryParams.Add(new Contracts.Wire.Common.KeyValuePair { Key = "limit", Value = "1000" });
                 var found = await server.Grpc.QueryAsync(query);
                 Assert.Equal("", found.Status.Reason);
-                if (found.FieldsData.Single(column => column.FieldName == "id").Scalars is not ({ LongData.Data: [] } or { StringData.Data: [] }))
+                var keys = found.FieldsData.Single(column => column.FieldName == "id").Scalars;
+                if (keys is not ({ LongData.Data: [] } or { StringData.Data: [] }))
                 {
                     columns.AddRange(found.FieldsData.Select(column => $"{partition} {fields} {WithoutIds(column)}"));
                 }
@@ -143,5 +152,5 @@ public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) 
         return column;
     }
 
-    private async Task PostAsync(string route, object body) => await server.GetAsync(route, System.Text.Json.JsonSerializer.Serialize(body));
+    private async Task PostAsync(string route, object body) => await server.GetAsync(route, JsonSerializer.Serialize(body));
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Engine.Wiring;
@@ -43,14 +44,9 @@ internal sealed class RowCommands(RestServer server) : IDisposable
     /// <summary>Creates a collection from the description of another, as the manual does.</summary>
     public async Task CreateLikeAsync(string source, string name)
     {
-        var described = await server.Grpc.DescribeCollectionAsync(new() { CollectionName = source });
-        described.Schema.Name = name;
-        var create = new Contracts.Wire.Milvus.CreateCollectionRequest { CollectionName = name, Schema = Google.Protobuf.MessageExtensions.ToByteString(described.Schema), Properties = { described.Properties } };
-        Assert.Equal("", (await server.Grpc.CreateCollectionAsync(create)).Reason);
-        foreach (var index in (await server.Grpc.DescribeIndexAsync(new() { CollectionName = source })).IndexDescriptions)
-        {
-            await server.Grpc.CreateIndexAsync(new() { CollectionName = name, FieldName = index.FieldName, IndexName = index.IndexName, ExtraParams = { index.Params } });
-        }
+        var description = JsonObject.Create(await PostAsync("collections/describe", source))!;
+        description["collectionName"] = name;
+        await server.GetAsync("collections/create", description.ToJsonString());
         await PostAsync("collections/load", name);
     }
 
