@@ -55,11 +55,10 @@ public sealed class AccessSequenceTests
                     {
                         dbName, snapshotName = "s", sourceCollectionName = name, targetDbName = target, targetCollectionName = newName,
                     },
-                    _ => new
-                    {
-                        dbName, collectionName = route == "collections/create" ? newName : name, aliasName = newName,
-                        newDbName = target, newCollectionName = newName, snapshotName = "s", dimension = 2, primaryFieldName = "new",
-                    },
+                    "collections/create" => new { dbName, collectionName = newName, dimension = 2, primaryFieldName = "new" },
+                    "collections/rename" => new { dbName, collectionName = name, newDbName = target, newCollectionName = newName },
+                    "snapshots/create" => new { dbName, collectionName = name, snapshotName = "s" },
+                    _ => new { dbName, collectionName = name, aliasName = newName },
                 };
                 if (await CodeAsync(route, body) == 0)
                 {
@@ -111,11 +110,12 @@ public sealed class AccessSequenceTests
             var (names, readable) = (new List<(string, string)>(), new HashSet<string>());
             foreach (var (dbName, collectionName) in _databases.SelectMany(_ => s_names, (database, name) => (database, name)))
             {
-                var body = new { dbName, collectionName, limit = 1, consistencyLevel = "Eventually" };
+                var body = new { dbName, collectionName };
                 if ((await server.RootAsync("collections/has", body)).GetProperty("has").GetBoolean())
                 {
                     names.Add((dbName, collectionName));
-                    if (await CodeAsync("entities/query", body) is 0 or notLoaded)
+                    var query = new { dbName, collectionName, limit = 1, consistencyLevel = "Eventually" };
+                    if (await CodeAsync("entities/query", query) is 0 or notLoaded)
                     {
                         var described = await server.RootAsync("collections/describe", body);
                         readable.Add(described.GetProperty("fields")[0].GetProperty("name").GetString()!);

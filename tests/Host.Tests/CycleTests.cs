@@ -86,9 +86,9 @@ public sealed class CycleTests : IAsyncLifetime
             await PostAsync("partitions/release", new { collectionName = "kept", partitionNames = new[] { name } });
             await PostAsync("partitions/drop", partition);
 
-            var index = new { collectionName = "kept", indexName = name, fieldName = "id", indexType = "INVERTED" };
-            await PostAsync("indexes/create", new { index.collectionName, indexParams = new[] { index } });
-            await PostAsync("indexes/drop", new { index.collectionName, index.indexName });
+            var index = new { indexName = name, fieldName = "id", indexType = "INVERTED" };
+            await PostAsync("indexes/create", new { collectionName = "kept", indexParams = new[] { index } });
+            await PostAsync("indexes/drop", new { collectionName = "kept", index.indexName });
 
             await PostAsync("aliases/create", new { collectionName = "kept", aliasName = name });
             await SearchAsync(name);

@@ -26,6 +26,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
         "absent_db", "absent_rows", "absent_alias", "absent_part", "absent_channel", 900001, 900002, 900003, 900004, 900005, 900006);
 
     private static readonly Marshaller<byte[]> s_bytes = Marshallers.Create<byte[]>(bytes => bytes, bytes => bytes);
+    private readonly Dictionary<string, List<string>> _rejectedMembers = [];
     private SecuredServer _server = null!;
     private GrpcChannel _channel = null!;
 
@@ -78,7 +79,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
         var own = new IsolationProbe(absent, Hidden, "", OwnCollection, "");
         foreach (var route in "collections/describe collections/has entities/insert entities/query indexes/list aliases/list".Split(' '))
         {
-            Assert.StartsWith("{\"code\":0", await _server.SendAsync(Login, "POST", $"{RestApi.Path}/{route}", own.Body()));
+            Assert.StartsWith("{\"code\":0", await SendAsync("POST", $"{RestApi.Path}/{route}", own));
         }
 
         await ProbeAsync(hidden, absent, own,
@@ -177,8 +178,32 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
         {
             foreach (var (route, found) in routes.OrderBy(r => r.Key, StringComparer.Ordinal))
             {
-                yield return ($"{prefix}/{route}", p => _server.SendAsync(Login, found.Method, $"{prefix}/{route}", p.Body(), p.Header));
+                yield return ($"{prefix}/{route}", probe => SendAsync(found.Method, $"{prefix}/{route}", probe));
             }
+        }
+    }
+
+    [GeneratedRegex(@"member '(\w+)' is unknown|members 'vector' and '(data)'")]
+    private static partial Regex RejectedMember();
+
+    /// <summary>A probe has the members of all routes. Those that a route rejects are removed, so that it reaches the service.</summary>
+    private async Task<string> SendAsync(string method, string path, IsolationProbe probe)
+    {
+        var body = probe.Body();
+        var shape = $"{path} {string.Join(' ', body.Keys)}";
+        _rejectedMembers.TryAdd(shape, []);
+        while (true)
+        {
+            _rejectedMembers[shape].ForEach(name => body.Remove(name));
+            var answer = await _server.SendAsync(Login, method, path, body, probe.Header);
+            var match = RejectedMember().Match(answer);
+            var rejected = match.Groups[1].Value + match.Groups[2].Value;
+            if (!body.ContainsKey(rejected))
+            {
+                return answer;
+            }
+
+            _rejectedMembers[shape].Add(rejected);
         }
     }
 
@@ -259,15 +284,18 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
 
     private async Task<List<string>> DescribeHiddenAsync()
     {
-        var body = new
-        {
-            dbName = Hidden, collectionName = "hidden_rows", filter = "id > 0", consistencyLevel = "Strong", roleName = OtherRole,
-            userName = User,
-        };
+        var (dbName, collectionName) = (Hidden, "hidden_rows");
         var answers = new List<string>();
         foreach (var route in ("databases/list databases/describe collections/list collections/describe partitions/list entities/query "
             + "segments/describe jobs/import/list roles/describe users/describe").Split(' '))
         {
+            object body = route switch
+            {
+                "entities/query" => new { dbName, collectionName, filter = "id > 0", consistencyLevel = "Strong" },
+                "roles/describe" => new { dbName, roleName = OtherRole },
+                "users/describe" => new { userName = User },
+                _ => new { dbName, collectionName },
+            };
             answers.Add((await _server.RootAsync(route, body)).GetRawText());
         }
 

@@ -225,7 +225,8 @@ internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> p
         }
 
         _unindexed.Clear();
-        await PostAsync(route, new { partitionNames = OnePartition() });
+        var partitionNames = OnePartition();
+        await PostAsync(route, route == "partitions/load" ? new { partitionNames } : new { });
     }
 
     private async Task RenameAsync()

@@ -18,11 +18,12 @@ internal static class WriteRoutes
 
     private static async ValueTask<RestAnswer> InsertAsync(RestRequest r)
     {
-        if (r.Body.Has("replaceFilter"))
+        if (!r.Body.Peek("replaceFilter").IsEmpty)
         {
             throw r.Body.Unexpected("replaceFilter", "it only in entities/upsert");
         }
 
+        r.Body.AcceptIf("partialUpdate", "false"); // Milvus has one form of request for inserts and upserts.
         var empty = new InsertRequest { DbName = r.Database, CollectionName = r.Collection, PartitionName = r.Body.Text("partitionName") };
         _ = r.Body.Raw("data"); // The repeat of a keyed request may be sent before its rows are read.
         var result = await r.WriteAsync(r.Service.Insert, empty, (request, schema, timestamp) =>
