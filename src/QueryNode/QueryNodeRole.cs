@@ -134,13 +134,6 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 + $"{request.VectorField}");
         }
 
-        // Drop an upper bound that every cosine satisfies. Rounding can give an exact match 1.0000001, which the bound would exclude.
-        var cosineMax = field!.IsVectorList ? request.ByteQueries.Max(q => q.Length) / (sizeof(float) * field.Dim) : 1;
-        if (request.Metric is MetricType.Cosine or MetricType.MaxSimCosine && request.RangeFilter >= cosineMax)
-        {
-            request = request with { RangeFilter = null };
-        }
-
         using var held = new HeldShards(_shards, _options.LoadWait, _time);
         var shards = await held.OpenAsync(record, request.Channels, ct);
         using var view = await OpenViewAsync(record, shards, request, [request.VectorField], isUse: true, ct);

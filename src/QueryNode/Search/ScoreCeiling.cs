@@ -28,8 +28,13 @@ internal readonly record struct ScoreCeiling(float Exact, float Reach)
         }
 
         var count = field.IsVectorList ? VectorsOf(request, field, query).Length / field.Dim : 1;
+        if (metric == MetricType.Cosine)
+        {
+            return new ScoreCeiling(count, float.PositiveInfinity);
+        }
+
         var type = field.IsVectorList ? field.ElementType : field.WireType;
-        if (metric == MetricType.Cosine || type is not (DataType.Float16Vector or DataType.BFloat16Vector))
+        if (type is not (DataType.Float16Vector or DataType.BFloat16Vector))
         {
             return new ScoreCeiling(count, count * UnitProductMax);
         }
