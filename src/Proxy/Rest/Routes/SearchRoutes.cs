@@ -80,10 +80,20 @@ internal static class SearchRoutes
         return Answer(r, await r.CallAsync(r.Service.HybridSearch, request), schema);
     }
 
-    /// <summary>A search without a limit finds enough rows for the requested page. The offset applies only to the merged ranking.</summary>
+    /// <summary>
+    /// The offset applies only to the merged ranking. Pages are cuts of one ranking only if each search keeps its limit, so that limit
+    /// cannot follow the offset.
+    /// </summary>
     private static ParameterList ParametersOfPart(JsonMembers search, ParameterList ranking)
     {
-        var parameters = ReadParameters.OfSearch(search, Integer(ranking["limit"]) + Integer(ranking["offset"]));
+        var isLaterPage = Integer(ranking["offset"]) > 0;
+        var parameters = ReadParameters.OfSearch(search, isLaterPage ? 0 : Integer(ranking["limit"]));
+        if (isLaterPage && parameters["topk"] == "0")
+        {
+            throw RestException.Invalid(
+                $"{search.Path("limit")}: expected a limit that covers all pages and is the same for each, because there is an offset");
+        }
+
         return parameters["offset"] is null or "0" || parameters["offset"] == ranking["offset"]
             ? parameters
             : throw RestException.Invalid(
