@@ -14,7 +14,7 @@ internal static class HelpPages
         ["minimilvus run"] = ("--data ./minimilvus-data --memoryBytesMax 4GiB --proxy.readTimeout 30s", $"{Server} --roles --coordinator"),
         ["minimilvus config"] = ("--config production.json", $"{Server} --roles --coordinator"),
         ["minimilvus collections"] = ("--address 127.0.0.1:19530", ""),
-        ["minimilvus export"] = ("books --filter 'year >= 2000' --to books.parquet --address 127.0.0.1:19530", ""),
+        ["minimilvus export"] = ("books --filter 'year>=2000' --to books.parquet --address 127.0.0.1:19530", ""),
         ["minimilvus import"] = ("books books.parquet --address 127.0.0.1:19530", ""),
         ["minimilvus tail"] = ("books --address 127.0.0.1:19530 --from snapshot", ""),
         ["minimilvus inspect"] = ("log --data ./minimilvus-data", ""),
