@@ -49,7 +49,10 @@ internal sealed class SubscriptionHandler(
         await using var lease = tails.Open(ResumeToken.ChannelsOf(collection));
         var (start, isResumed, subscription) =
             await BoundedAsync(collection, token => StartAsync(request, requested, collection, caller, lease.Tails, token), ct);
-        var selection = export is null ? null : ExportSelection.Of(export, collection, start);
+
+        // The catalog was read again after the start was chosen, so it has every field of the snapshot's rows.
+        var latest = catalog.Current.FindCollection(collection.Id) ?? collection;
+        var selection = export is null ? null : ExportSelection.Of(export, latest, start);
         await registry.StartAsync(subscriber, collection, start, ct);
         await using var merge = Merge(start.Tick, start.Positions);
         var output = new EventBatcher(isResumed, options.MessageBytesMax, sizeOf, async (response, last, token) =>
