@@ -118,6 +118,15 @@ public sealed class ExportTests(RestServer server) : IClassFixture<RestServer>, 
         Assert.Equal(["earlier"], await File.ReadAllLinesAsync(path));
     }
 
+    [ConditionalFact<Linux>]
+    [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
+    public async Task Only_its_owner_can_read_an_exported_file()
+    {
+        var path = _commands.Save("private.jsonl", "earlier");
+        Assert.Equal(0, await _commands.RunAsync("export", await FillAsync("secret"), "--to", path));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
+    }
+
     [Fact]
     public async Task Export_of_a_collection_with_a_released_partition_fails()
     {

@@ -43,7 +43,7 @@ internal sealed class ExportVerb(CallInvoker server, string address, TextWriter 
 
         // An import of the folder skips a name that starts with a dot.
         var partial = Path.Combine(folder, $".{Path.GetFileName(path)}.partial");
-        var file = new FileStream(partial, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0);
+        var file = CreatePrivate(partial);
         try
         {
             var rows = await WriteAsync(request, schema => open(file, schema), ct);
@@ -59,6 +59,18 @@ internal sealed class ExportVerb(CallInvoker server, string address, TextWriter 
             File.Delete(partial);
             throw;
         }
+    }
+
+    /// <summary>The rows may need a login, so other users of this machine cannot read them.</summary>
+    private static FileStream CreatePrivate(string path)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, Share = FileShare.None, BufferSize = 0 };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        return new FileStream(path, options);
     }
 
     private async Task<long> WriteAsync(ExportRequest request, Func<Schema, IRowWriter> open, CancellationToken ct)

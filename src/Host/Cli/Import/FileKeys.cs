@@ -12,7 +12,7 @@ namespace MiniMilvus.Host.Cli.Import;
 
 /// <summary>
 /// Gives keys to the rows of a file that have none, for a collection with auto id. A key is the row's number plus a hash of the file, so a
-/// repeated import replaces its own rows. Like the origin of a deployment, the hash lies in the range of generated keys (S20).
+/// repeated import replaces its own rows. Like the origin of a deployment, the hash is in the range of generated keys (S20).
 /// </summary>
 internal sealed class FileKeys(ImmutableArray<string> paths, CoreField key)
 {
