@@ -70,8 +70,8 @@ public sealed class DoctorTests
 
     [Theory]
     [InlineData(
-        "expected run, config, tail, inspect, verify, doctor, repair, backup, restore, fork, move, remove-log-store, cluster "
-            + "or an option, found 'verfy'; did you mean 'verify'?",
+        "expected run, config, collections, export, import, tail, inspect, verify, doctor, repair, backup, restore, fork, move, "
+            + "remove-log-store, cluster or an option, found 'verfy'; did you mean 'verify'?",
         "verfy")]
     [InlineData("found 'lgo'; did you mean 'log'?", "inspect", "lgo")]
     [InlineData("found '--dta'; did you mean '--data'?", "doctor", "--dta", "D")]
