@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using MiniMilvus.Client;
 using MiniMilvus.Conformance.S3;
 using MiniMilvus.Embedded;
@@ -183,7 +184,7 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
                     Assert.Equal(_ledger.Acked, File.ReadLines(Path.Combine(_folder.Path, "new.jsonl")).Count());
                     break;
                 default:
-                    Assert.Matches(line[2..].Replace("…", ".*"), printed);
+                    await WaitForDoctorAsync(line[2..].Replace("…", ".*"));
                     break;
             }
         }
@@ -191,6 +192,13 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
         await Task.WhenAll(starting.Select(s => s.Server.ReadyAsync()));
         _proxy = starting.Find(s => s.HasProxy).Server ?? _proxy!;
     }
+
+    /// <summary>A node without work is ready before it has joined, and one that is starved of CPU leaves for a moment.</summary>
+    private Task WaitForDoctorAsync(string pattern) => BackgroundProcess.WaitAsync([], async () =>
+    {
+        var report = await RunAsync(["doctor"]);
+        return (Regex.IsMatch(report, pattern) ? 0 : 1, report);
+    });
 
     private string[] Command(string[] arguments) =>
     [
