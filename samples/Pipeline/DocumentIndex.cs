@@ -49,7 +49,8 @@ internal sealed class DocumentIndex(MilvusCollection collection, Model model)
 
     /// <summary>Replaces a document in one transaction, and embeds only the passages that no row has yet.</summary>
     /// <param name="version">Null removes the document.</param>
-    public async Task ReplaceAsync(string path, string? version, IReadOnlyList<string> passages)
+    /// <returns>The timestamp of the write.</returns>
+    public async Task<ulong> ReplaceAsync(string path, string? version, IReadOnlyList<string> passages)
     {
         Dictionary<string, ReadOnlyMemory<float>> vectors = [];
         var query = new QueryParameters { OutputFields = { "text", "vector" }, FilterTemplates = { ["texts"] = passages } };
@@ -67,7 +68,7 @@ internal sealed class DocumentIndex(MilvusCollection collection, Model model)
             _embedded++;
         }
 
-        await collection.UpsertAsync(
+        var written = await collection.UpsertAsync(
         [
             FieldData.CreateVarChar("id", [.. passages.Select((_, position) => $"{path}#{position:D5}")]),
             FieldData.CreateVarChar("path", [.. passages.Select(_ => path)]),
@@ -81,6 +82,8 @@ internal sealed class DocumentIndex(MilvusCollection collection, Model model)
         {
             _versions.Add(path, version);
         }
+
+        return written.Timestamp;
     }
 
     public async Task<(string? Version, List<string> Passages)> ReadAsync(string path)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using MiniMilvus.Client;
 
 namespace MiniMilvus.Pipeline;
@@ -63,7 +62,8 @@ internal static class Jobs
     private static async Task CatchUpAsync(DocumentIndex source, DocumentIndex target)
     {
         HashSet<string> changed = [];
-        (DateTimeOffset ServerTime, long Timestamp)? start = null;
+        var isCompared = false;
+        var lastWrite = 0UL;
         await foreach (var change in source.Collection.SubscribeAsync(SubscriptionStart.Now))
         {
             if (change.Operation != ChangeOperation.Watermark)
@@ -74,17 +74,16 @@ internal static class Jobs
             }
 
             // The comparison follows the first watermark, so a change is either in it or still to come in the stream.
-            var serverTime = DateTimeOffset.FromUnixTimeMilliseconds((long)(change.Timestamp >> LogicalBits));
-            if (start is null)
+            if (!isCompared)
             {
-                start = (serverTime, Stopwatch.GetTimestamp());
+                isCompared = true;
                 changed.UnionWith(target.ChangedPaths(await source.ReadVersionsAsync()));
             }
 
             foreach (var (copied, path) in changed.Index())
             {
                 var (version, passages) = await source.ReadAsync(path);
-                await target.ReplaceAsync(path, version, passages);
+                lastWrite = await target.ReplaceAsync(path, version, passages);
                 target.ReportEverySecond($"{changed.Count - copied - 1} documents to copy, {Lag().TotalSeconds:F0} s behind");
             }
 
@@ -94,8 +93,8 @@ internal static class Jobs
                 return;
             }
 
-            // Two durations are compared, because the server's clock may differ from ours.
-            TimeSpan Lag() => Stopwatch.GetElapsedTime(start.Value.Timestamp) - (serverTime - start.Value.ServerTime);
+            // Both timestamps are the server's. Ours cannot be compared with its clock, which even runs slow after a restart.
+            TimeSpan Lag() => TimeSpan.FromMilliseconds((long)(lastWrite >> LogicalBits) - (long)(change.Timestamp >> LogicalBits));
         }
 
         throw new InvalidOperationException($"{source.Collection.Name} was dropped");

@@ -98,6 +98,9 @@ public sealed class PipelineTests : IAsyncLifetime
         var sync = Start(Address);
         await AssertInSyncAsync(sync);
 
+        // For some seconds after a restart, the server's clock runs at half speed. The switch must not take that for its own lag.
+        await RestartServerAsync();
+
         // The frozen switch has copied the two small documents, and is embedding the large one.
         var switching = Start([.. Address, "--switch-to", "minilm"]);
         await BackgroundProcess.WaitAsync([switching], async () =>
