@@ -35,15 +35,6 @@ internal static partial class Log
     [LoggerMessage(1041, LogLevel.Information, "cluster version is now {Version}: new formats are enabled and older releases are rejected")]
     public static partial void ClusterVersionRaised(ILogger logger, int version);
 
-    [LoggerMessage(1013, LogLevel.Warning, "anyone who can reach {Address} can read, change and delete all data: "
-        + "set common.security.authorizationEnabled, or listen on 127.0.0.1")]
-    public static partial void OpenToAll(ILogger logger, string address);
-
-    [
-        LoggerMessage(1014, LogLevel.Warning,
-            "anyone who can reach {Address} can log in as root with the default Milvus password: change it")]
-    public static partial void KnownPassword(ILogger logger, string address);
-
     [LoggerMessage(1015, LogLevel.Information, "log store {Id} is up at {Address}, zone '{Zone}'")]
     public static partial void StoreRegistered(ILogger logger, string id, string address, string zone);
 

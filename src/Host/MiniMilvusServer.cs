@@ -204,7 +204,6 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             await warming;
             roles.ReadinessMayHaveChanged = () => discovery.SetServing(roles.Readiness.IsReady);
             roles.ReadinessMayHaveChanged();
-            ExposureWarning.Tell(options, server.GrpcAddress, roles.Access.IsRootPassword, logger);
             if (options.Has(Roles.QueryNode | Roles.DataNode))
             {
                 Log.Instructions(logger, InstructionSets.Chosen);

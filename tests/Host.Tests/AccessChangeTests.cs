@@ -17,7 +17,7 @@ public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
     {
         Configure = options => options with
         {
-            Security = new() { AuthorizationEnabled = true },
+            Security = SecuredServer.Login,
             Coordinator = new() { SnapshotsMax = 4 },
             StreamingNode = new() { IdempotencyKeysMax = 4 },
         },

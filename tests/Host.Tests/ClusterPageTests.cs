@@ -166,7 +166,7 @@ public sealed class ClusterPageTests : IDisposable
         await using var server = await StartServerAsync(authorization: true);
         await RestAsync(server, "users/create", """{"userName": "guest", "password": "Password1"}""");
         await using var supervisor = await StartSupervisorAsync(server.HttpAddress);
-        await using var page = await StartPageAsync(new HostOptions { Security = new() { AuthorizationEnabled = true } }, supervisor);
+        await using var page = await StartPageAsync(new HostOptions { Security = SecuredServer.Login }, supervisor);
         (HttpMethod Method, string Url)[] requests =
         [
             (HttpMethod.Get, $"http://{server.HttpAddress}/webui/cluster.json"),
@@ -200,7 +200,7 @@ public sealed class ClusterPageTests : IDisposable
     private Task<MiniMilvusServer> StartServerAsync(bool authorization) => MiniMilvusServer.StartAsync(
         TestHost.In(_folder.Path) with
         {
-            Security = new() { AuthorizationEnabled = authorization },
+            Security = SecuredServer.Login with { AuthorizationEnabled = authorization },
         },
         default);
 

@@ -44,6 +44,7 @@ public sealed class DescriptorTests
                 ["DOTNET_JitDisasmSummary"] = "1",
                 ["DOTNET_JitStdOutFile"] = compiled,
                 ["MINIMILVUS__Common__Security__AuthorizationEnabled"] = "true",
+                ["MINIMILVUS__Common__Security__DefaultRootPassword"] = "Milvus",
             },
         }))
         {

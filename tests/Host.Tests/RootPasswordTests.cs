@@ -1,7 +1,7 @@
 using System.Text.Json;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Security;
 
 namespace MiniMilvus.Host.Tests;
@@ -25,12 +25,35 @@ public sealed class RootPasswordTests : IAsyncLifetime
         _folder.Delete();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Server_with_a_login_does_not_start_until_root_has_a_password(bool hasStoredTheDefault)
+    {
+        if (hasStoredTheDefault)
+        {
+            await StartAsync(new());
+            await PostAsync("", "roles/create", new { roleName = "reader" });
+        }
+
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => StartAsync(new() { AuthorizationEnabled = true }));
+        Assert.Contains("MINIMILVUS__Common__Security__DefaultRootPassword", error.Message);
+
+        await StartAsync(new() { AuthorizationEnabled = true, DefaultRootPassword = "Milvus" });
+        Assert.Equal(["Milvus"], await OpeningAsync("root", "Milvus", ""));
+
+        await Assert.ThrowsAsync<MiniMilvusException>(() => StartAsync(new() { AuthorizationEnabled = true }));
+        await StartAsync(new());
+        await PostAsync("", "users/update_password", new { userName = "root", password = "Milvus", newPassword = Chosen });
+        await StartAsync(new() { AuthorizationEnabled = true });
+        Assert.Equal([Chosen], await OpeningAsync("root", Chosen));
+    }
+
     [Fact]
     public async Task Configured_password_replaces_a_stored_default_but_not_a_chosen_one()
     {
         await StartAsync(new());
         await PostAsync("", "roles/create", new { roleName = "reader" }); // Stores the default.
-        Assert.Contains("root has the public password", await DoctorAsync(new() { AuthorizationEnabled = true }));
 
         await StartAsync(new() { AuthorizationEnabled = true, DefaultRootPassword = Configured });
         Assert.Equal([Configured], await OpeningAsync("root", "Milvus", Configured));
@@ -39,26 +62,29 @@ public sealed class RootPasswordTests : IAsyncLifetime
         await PostAsync($"root:{Configured}", "roles/create", new { roleName = "writer" });
 
         await StartAsync(new() { AuthorizationEnabled = true }); // The replacement has been stored.
-        Assert.DoesNotContain("root has the public password", await DoctorAsync(new() { AuthorizationEnabled = true }));
         await PostAsync($"root:{Configured}", "users/update_password", new { userName = "root", newPassword = Chosen });
 
         await StartAsync(new() { AuthorizationEnabled = true, DefaultRootPassword = Configured });
         Assert.Equal([Chosen], await OpeningAsync("root", Configured, Chosen));
     }
 
-    [Fact]
-    public async Task Restored_default_does_not_open_a_server_with_a_configured_password()
+    [Theory]
+    [InlineData(Configured)]
+    [InlineData("")]
+    public async Task Restored_default_does_not_open_a_server(string configured)
     {
-        await StartAsync(new() { AuthorizationEnabled = true, DefaultRootPassword = Configured });
+        await StartAsync(new());
+        await PostAsync("", "users/update_password", new { userName = "root", newPassword = Chosen });
+        await StartAsync(new() { AuthorizationEnabled = true, DefaultRootPassword = configured });
         var restore = new Contracts.Wire.Milvus.RestoreRBACMetaRequest
         {
             Base = new() { Properties = { [Contracts.Mapping.AccessMapping.WholeKey] = "true" } },
             RBACMeta = new() { Users = { new Contracts.Wire.Milvus.UserInfo { User = "root", Password = Hash("Milvus") } } },
         };
 
-        Assert.Equal(0, (await _server!.Grpc.RestoreRBACAsync(restore, [new("authorization", $"Bearer root:{Configured}")])).Code);
+        Assert.Equal(0, (await _server!.Grpc.RestoreRBACAsync(restore, [new("authorization", $"Bearer root:{Chosen}")])).Code);
 
-        Assert.Equal([Configured], await OpeningAsync("root", "Milvus", Configured));
+        Assert.Equal(configured.Length > 0 ? [configured] : [], await OpeningAsync("root", "Milvus", configured));
 
         static string Hash(string password) => Proxy.Access.PasswordHash.Of(password);
     }
@@ -86,7 +112,7 @@ public sealed class RootPasswordTests : IAsyncLifetime
     [Fact]
     public async Task Descriptions_and_granted_names_are_limited_and_failures_are_counted()
     {
-        await StartAsync(new() { AuthorizationEnabled = true });
+        await StartAsync(SecuredServer.Login);
         await PostAsync(SecuredServer.Root, "users/create", new { userName = "guest", password = Chosen });
         await PostAsync($"guest:{Chosen}", "users/update_password", new { userName = "guest", description = new string('x', 1024) });
         (string Login, string Route, object Body, string Error)[] rejected =
@@ -112,32 +138,13 @@ public sealed class RootPasswordTests : IAsyncLifetime
         static object Grant(string collectionName) => new { roleName = "public", privilege = "Query", dbName = "default", collectionName };
     }
 
-    [Fact]
-    public async Task Folder_of_a_server_with_a_login_is_private_and_doctor_warns_otherwise()
-    {
-        var secured = new SecurityOptions { AuthorizationEnabled = true };
-        await StartAsync(secured);
-        Assert.DoesNotContain("every local account", await DoctorAsync(secured));
-        if (!OperatingSystem.IsWindows())
-        {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(Data));
-            File.SetUnixFileMode(Data, File.GetUnixFileMode(Data) | UnixFileMode.OtherExecute);
-            Assert.Contains("every local account", await DoctorAsync(secured));
-        }
-    }
-
     private async Task StartAsync(SecurityOptions security)
     {
         await (_server?.DisposeAsync() ?? Task.CompletedTask);
-        _server = new RestServer();
-        await _server.StartAsync(TestHost.In(Data) with { Security = security }, ServerHooks.None with { ExportsTelemetry = true });
-    }
-
-    private async Task<string> DoctorAsync(SecurityOptions security)
-    {
-        using var output = new StringWriter();
-        await DoctorVerb.RunAsync(TestHost.In(Data) with { Security = security }, json: false, output, TimeProvider.System, default);
-        return output.ToString();
+        _server = null;
+        var server = new RestServer();
+        await server.StartAsync(TestHost.In(Data) with { Security = security }, ServerHooks.None with { ExportsTelemetry = true });
+        _server = server;
     }
 
     private async Task<List<string>> OpeningAsync(string user, params string[] passwords) => await passwords.ToAsyncEnumerable()

@@ -8,6 +8,8 @@ internal sealed class SecuredServer : IAsyncDisposable
 {
     public const string Root = "root:Milvus";
 
+    public static readonly Security.SecurityOptions Login = new() { AuthorizationEnabled = true, DefaultRootPassword = "Milvus" };
+
     private readonly TemporaryFolder _folder = new();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private MiniMilvusServer _server = null!;
@@ -19,7 +21,7 @@ internal sealed class SecuredServer : IAsyncDisposable
         var started = new SecuredServer();
         started._server = await MiniMilvusServer.StartAsync(TestHost.In(started._folder.Path) with
         {
-            Security = new() { AuthorizationEnabled = true },
+            Security = Login,
             Proxy = new() { ImportFolderPerDatabase = true },
         }, default);
         return started;

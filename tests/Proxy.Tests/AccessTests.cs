@@ -223,9 +223,9 @@ public sealed class AccessTests : IAsyncLifetime
         Assert.Contains("only an administrator", (await _world.Service.BackupRBAC(new() { Base = whole }, asBob)).Status.Reason);
         Assert.Contains("only an administrator", (await _world.Service.RestoreRBAC(restore, asBob)).Reason);
         Ok(await _world.Service.RestoreRBAC(new() { RBACMeta = restore.RBACMeta }, asBob));
-        Assert.False(_world.Access.IsRootPassword("bob copies"));
+        Assert.Equal("root", await LoginAsync("root:Milvus"));
         Ok(await _world.Service.RestoreRBAC(restore, _world.Call()));
-        Assert.True(_world.Access.IsRootPassword("bob copies"));
+        Assert.Equal("root", await LoginAsync("root:bob copies"));
     }
 
     /// <summary>Its request has the job's number alone.</summary>

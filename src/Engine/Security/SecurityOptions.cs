@@ -18,9 +18,9 @@ public sealed record SecurityOptions
     /// <summary>Whether the ports accept only local connections from the account that runs the server (on Linux, also root).</summary>
     public bool OwnerOnly { get; init; }
 
-    /// <summary>The password of root, until users or roles are first changed. It also replaces a stored <c>Milvus</c>.</summary>
-    public string DefaultRootPassword { get; init; } = KnownRootPassword;
-
-    /// <summary>Milvus's default, which everybody knows.</summary>
-    internal const string KnownRootPassword = Proxy.Access.RootPassword.Public;
+    /// <summary>
+    /// The password of root, until users or roles are first changed. It also replaces a stored <c>Milvus</c>. A server with a login needs
+    /// it unless another password has been stored.
+    /// </summary>
+    public string DefaultRootPassword { get; init; } = "";
 }

@@ -131,7 +131,7 @@ internal sealed class RoleHost(
         _ = ForwardFailureAsync(process.Runner);
         _connections.Cluster = options.Has(Roles.Coordinator) ? null : await ClusterJoin.RunAsync(process.ToCoordinator, process.Time, ct);
         var stores = _stores = await Stores.OpenAsync(process, ct);
-        _access = new AccessControl(stores.Catalog, options.Security.DefaultRootPassword, process.Time)
+        _access = new AccessControl(stores.Catalog, RootLogin.PasswordOf(options.Security), process.Time)
         {
             Failures = options.Security.AuthorizationEnabled && options.Has(Roles.Proxy)
                 ? new AccessFailures(process.Owned.Add(new Meter("MiniMilvus.Access")), process.Logger, process.Time)
@@ -170,6 +170,7 @@ internal sealed class RoleHost(
         var node = Node = new Node(process, stores, data, address, id);
         var coordinator = Coordinator = await CoordinatorWiring.StartAsync(node, ct);
         _lessor = await CatalogWiring.StartAsync(node, ct);
+        RootLogin.RequirePassword(options, Access);
         HealthWiring.Start(process, stores, coordinator, address, id, () => ReadinessMayHaveChanged());
         await SpareNode.StartAsync(node, ct);
 

@@ -19,7 +19,6 @@ internal static class DoctorVerb
             CheckCache = new CacheCheck(options, connections.Peers).RunAsync,
             AskForFaults = new FaultCheck(options, connections.Peers).RunAsync,
             CheckLinks = new LinkCheck(options, connections.Peers, time).RunAsync,
-            CheckLogin = access => LoginFindings.Of(options, access),
             CheckRecall = new RecallCheck(options, connections.Peers).RunAsync,
         };
         HealthFinding[] findings =

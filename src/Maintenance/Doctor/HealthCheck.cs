@@ -35,9 +35,6 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
     /// <summary>Called if the deployment is running.</summary>
     internal Func<CatalogSnapshot, Action<HealthFinding>, CancellationToken, Task<List<FaultReport>>>? AskForFaults { get; init; }
 
-    /// <summary>Called with the users and roles, which are null until they are first changed.</summary>
-    internal Func<AccessRecord?, IEnumerable<HealthFinding>>? CheckLogin { get; init; }
-
     public async Task<IReadOnlyList<HealthFinding>> RunAsync(CancellationToken ct)
     {
         await GuardAsync("bucket", LookAtBucketAsync, ct);
@@ -164,7 +161,6 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
 
         _isUp |= options.Etcd is null && options.CoordinatorAddress.Length > 0; // it has just answered
         var catalog = CatalogSnapshot.Of(known);
-        _findings.AddRange(CheckLogin?.Invoke(catalog.Access) ?? []);
         await LookAtNodesAsync(catalog, ct);
         _findings.AddRange(_isUp && CheckLinks is not null ? await CheckLinks(catalog, ct) : []);
         if (_isUp && options.Bucket is not null && CheckCache is not null)

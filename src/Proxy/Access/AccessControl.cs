@@ -9,7 +9,7 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.Proxy.Access;
 
 /// <summary>Authenticates users and finds their permissions, using this process's view of the catalog.</summary>
-/// <param name="rootPassword">The password of root, unless root has chosen another.</param>
+/// <param name="rootPassword">The password of root, unless root has chosen another; empty if none is configured.</param>
 public sealed class AccessControl(CatalogView catalog, string rootPassword, TimeProvider time)
 {
     private readonly PasswordCheck _passwords = new(time);
@@ -73,9 +73,8 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
     public bool IsAdministrator(string user) =>
         user == AccessRecord.Root || Of(catalog.Current).Users.GetValueOrDefault(user)?.Roles.Contains(AccessRecord.AdminRole) == true;
 
-    /// <summary>Whether root's password is this one.</summary>
-    public bool IsRootPassword(string password) =>
-        PasswordHash.Matches(password, Of(catalog.Current).Users[AccessRecord.Root].PasswordHash);
+    /// <summary>Whether root has a password that was configured or set.</summary>
+    public bool HasRootPassword() => _root.IsChosen(Of(catalog.Current));
 
     // Refuses until the catalog is known: else root's first password would do while the server starts.
     internal AccessRecord Of(CatalogSnapshot snapshot) => snapshot.Access is { } stored ? _root.ApplyTo(stored)
@@ -113,7 +112,7 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
         var (hash, isRight) = (access.Users.GetValueOrDefault(user)?.PasswordHash, false);
         try
         {
-            return isRight = await _passwords.IsRightAsync(password, hash, sender, ct);
+            return isRight = await _passwords.IsRightAsync(password, _root.Forbids(user, password) ? null : hash, sender, ct);
         }
         finally
         {

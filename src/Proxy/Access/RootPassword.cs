@@ -5,13 +5,15 @@ namespace MiniMilvus.Proxy.Access;
 
 /// <summary>
 /// Puts the configured password of root in the place of Milvus's default, which everybody knows. The default gets into the metadata with
-/// the first user or role of a server that has no password configured, and from there into its backups.
+/// the first user or role of a server that has no password configured, and from there into its backups. It therefore stands for "not
+/// chosen yet", and is a password only if it is also the configured one.
 /// </summary>
+/// <param name="configured">Empty if none is.</param>
 internal sealed class RootPassword(string configured)
 {
     public const string Public = "Milvus";
 
-    private readonly Lazy<string> _hash = new(() => PasswordHash.Of(configured));
+    private readonly Lazy<string> _hash = new(() => PasswordHash.Of(configured.Length > 0 ? configured : Public));
     private readonly ConditionalWeakTable<AccessRecord, AccessRecord> _applied = [];
     private readonly Lock _lock = new();
     private (string Hash, bool IsPublic) _lastCompared = ("", false);
@@ -19,12 +21,16 @@ internal sealed class RootPassword(string configured)
     /// <summary>Salted, so each process has its own until one of them stores it.</summary>
     public string Hash => _hash.Value;
 
-    public bool ReplacesPublic => configured != Public;
+    /// <summary>Whether these credentials are the public default, and nobody has chosen it.</summary>
+    public bool Forbids(string user, string password) => user == AccessRecord.Root && password == Public && configured != Public;
+
+    public bool IsChosen(AccessRecord access) =>
+        configured.Length > 0 || !PasswordHash.Matches(Public, access.Users[AccessRecord.Root].PasswordHash);
 
     public bool IsOwnHash(string hash) => _hash.IsValueCreated && hash == Hash;
 
     /// <summary>Returns the record that is in effect. The next change of a user or role stores it.</summary>
-    public AccessRecord ApplyTo(AccessRecord stored) => ReplacesPublic ? _applied.GetValue(stored, Replace) : stored;
+    public AccessRecord ApplyTo(AccessRecord stored) => configured is "" or Public ? stored : _applied.GetValue(stored, Replace);
 
     private AccessRecord Replace(AccessRecord stored)
     {

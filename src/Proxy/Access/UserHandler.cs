@@ -40,8 +40,8 @@ internal sealed class UserHandler(AccessChanges changes, AccessControl access, S
             }
 
             var password = Password(request.NewPassword);
-            hash = (request.Username, password) == (AccessRecord.Root, RootPassword.Public) && access.Root.ReplacesPublic
-                ? throw MiniMilvusException.Invalid("invalid password: root cannot have the public default while another is configured")
+            hash = access.Root.Forbids(request.Username, password)
+                ? throw MiniMilvusException.Invalid("invalid password: only DefaultRootPassword can give root the public default")
                 : PasswordHash.Of(password);
         }
 

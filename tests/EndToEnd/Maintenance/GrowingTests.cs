@@ -14,7 +14,7 @@ namespace MiniMilvus.EndToEnd;
 [Collection(nameof(WholeCluster))]
 public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    private const string Root = "root:A new password", User = "shop", Password = "A long password";
+    private const string RootPassword = "Root-password", Root = $"root:{RootPassword}", User = "shop", Password = "A long password";
 
     private readonly DataFolder _folder = new(isUnderTest: false);
     private readonly Ledger _ledger = new("library") { Dimensions = 384 };
@@ -42,7 +42,7 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
         _places =
         [
             ("127.0.0.1:9000", minio.Options.Endpoint!.Authority), ("=KEY", $"={MinioServer.User}"), ("=SECRET", $"={MinioServer.Secret}"),
-            ("127.0.0.1:2379", services.Etcd), ("19540", $"{ReservedPorts.Take()}"),
+            ("127.0.0.1:2379", services.Etcd), ("19540", $"{ReservedPorts.Take()}"), ("=PASSWORD", $"={RootPassword}"),
         ];
         services.Start();
         await using (var database = await EmbeddedMilvus.OpenAsync(_folder.Data, new() { Settings = AnyDisk.Settings }))
@@ -55,8 +55,7 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
             await WriteAsync(database.Client);
         }
 
-        await StepAsync("server", "root", "Milvus");
-        await PostAsync("users/update_password", new { userName = "root", password = "Milvus", newPassword = Root[5..] }, "root:Milvus");
+        await StepAsync("server", "root", RootPassword);
         await PostAsync("users/create", new { userName = User, password = Password });
         await PostAsync("roles/create", new { roleName = "clerk" });
         await PostAsync("users/grant_role", new { userName = User, roleName = "clerk" });

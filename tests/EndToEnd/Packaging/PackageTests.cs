@@ -51,7 +51,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
             folder.Path, "tool", "install", "MiniMilvus", "--tool-path", tools, "--source", made.Path);
         await using var server = await ServerProcess.StartAsync(
             [Path.Combine(tools, "minimilvus"), "run", "--data", folder.Data, "--grpc-port", "0", "--http-port", "0",
-                "--common.security.authorizationEnabled", "true"]);
+                "--common.security.authorizationEnabled", "true", "--common.security.defaultRootPassword", "Milvus"]);
         Assert.InRange(BytesIn(tools), 1, 155 << 20);
         var licenses = Assert.Single(Directory.GetDirectories(tools, "licenses", SearchOption.AllDirectories));
         Assert.All(["../LICENSE", "Lucene.Net/NOTICE.txt"], name => Assert.True(File.Exists(Path.Combine(licenses, name)), name));

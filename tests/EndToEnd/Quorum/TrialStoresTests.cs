@@ -16,7 +16,7 @@ public sealed class TrialStoresTests
         [
             ServerProcess.Runner, ServerProcess.Executable, "run", "--data", folder.Data, "--http-port", "0", "--log-stores", "3",
             "--grpc-port", hasUsers ? "0" : $"{ReservedPorts.Take()}",
-            "--common.security.authorizationEnabled", hasUsers ? "true" : "false",
+            "--common.security.authorizationEnabled", hasUsers ? "true" : "false", "--common.security.defaultRootPassword", "Milvus",
         ];
         await using var server = await ServerProcess.StartAsync(command);
         using var client = new MilvusClient(new Uri($"http://{server.GrpcAddress}"), "root", "Milvus");

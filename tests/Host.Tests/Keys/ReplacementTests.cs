@@ -94,7 +94,7 @@ public sealed class ReplacementTests(SubscriptionServer server) : IClassFixture<
     [InlineData("Delete", "Upsert")]
     public async Task Replacement_needs_the_privileges_of_an_upsert_and_of_a_delete(string granted, string missing)
     {
-        var secured = new SubscriptionServer { Configure = options => options with { Security = new() { AuthorizationEnabled = true } } };
+        var secured = new SubscriptionServer { Configure = options => options with { Security = SecuredServer.Login } };
         await secured.InitializeAsync();
         try
         {

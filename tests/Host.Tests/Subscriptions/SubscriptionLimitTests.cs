@@ -199,7 +199,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
     public async Task Stream_needs_the_Query_privilege_and_ends_when_it_is_revoked() // (C6)
     {
         const string ann = "ann:ann's password";
-        await StartAsync(options => options with { Security = new() { AuthorizationEnabled = true } });
+        await StartAsync(options => options with { Security = SecuredServer.Login });
         await _server.CreateAsync("c");
         await _server.PostAsync("users/create", new { userName = "ann", password = "ann's password" });
         await _server.PostAsync("roles/create", new { roleName = "reader" });
@@ -260,7 +260,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         const string ann = "ann:password", bob = "bob:password";
         await StartAsync(options => options with
         {
-            Security = new() { AuthorizationEnabled = true }, Proxy = options.Proxy with { SubscribersMax = 4, SubscriptionsMax = 2 },
+            Security = SecuredServer.Login, Proxy = options.Proxy with { SubscribersMax = 4, SubscriptionsMax = 2 },
         });
         await _server.CreateAsync("c");
         await _server.PostAsync("roles/create", new { roleName = "reader" });

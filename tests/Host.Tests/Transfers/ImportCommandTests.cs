@@ -139,7 +139,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
     [Fact]
     public async Task Supplying_generated_keys_needs_the_privilege_of_an_upsert_and_an_export_that_of_a_query()
     {
-        var secured = new SubscriptionServer { Configure = options => options with { Security = new() { AuthorizationEnabled = true } } };
+        var secured = new SubscriptionServer { Configure = options => options with { Security = SecuredServer.Login } };
         await secured.InitializeAsync();
         try
         {
