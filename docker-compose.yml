@@ -19,7 +19,11 @@ x-check: &check
   retries: 3
   start_period: 2m
 
+x-login: &login
+  MINIMILVUS__Common__Security__AuthorizationEnabled: "false"
+
 x-settings: &settings
+  <<: *login
   MINIMILVUS__RoleSecret: ${MINIMILVUS_ROLE_SECRET:-local-role-secret}
   MINIMILVUS__CoordinatorAddress: coordinator-1:19540,coordinator-2:19540
   MINIMILVUS__Woodpecker__Storage__Type: Quorum
@@ -75,6 +79,7 @@ services:
     build: { <<: *build }
     image: minimilvus:local
     init: true
+    environment: { <<: *login }
     ports:
       - "127.0.0.1:19530:19530"
       - "127.0.0.1:9091:9091"

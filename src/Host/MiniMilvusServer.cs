@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
@@ -71,6 +70,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
 
     internal static async Task<MiniMilvusServer> StartAsync(HostOptions options, ServerHooks hooks, CancellationToken ct)
     {
+        var address = ListenAddress.Of(options);
         using var early = new EarlyPort(options);
         PrivateDataFolder.Create(options);
         InstructionSets.Choose(options.SimdType);
@@ -116,7 +116,6 @@ public sealed class MiniMilvusServer : IAsyncDisposable
 
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
-            var address = IPAddress.Parse(options.Listen);
             kestrel.Listen(address, options.GrpcPort, api.Use);
             kestrel.Listen(address, options.HttpPort, l => l.Protocols = HttpProtocols.Http1);
             ports.Listen(kestrel);

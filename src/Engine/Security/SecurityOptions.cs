@@ -12,8 +12,12 @@ public sealed record SecurityOptions
     /// <summary>Whether connections between roles use mutual TLS (<see cref="InternalTlsOptions"/>).</summary>
     public bool InternalTlsEnabled { get; init; }
 
-    /// <summary>Whether clients have to log in, and may do what their roles may.</summary>
-    public bool AuthorizationEnabled { get; init; }
+    /// <summary>
+    /// Whether clients have to log in, and may do what their roles may. A server listens only on loopback until it is set to either value.
+    /// </summary>
+    public bool AuthorizationEnabled { get => ChosenAuthorization ?? false; init => ChosenAuthorization = value; }
+
+    internal bool? ChosenAuthorization { get; private init; }
 
     /// <summary>Whether the ports accept only local connections from the account that runs the server (on Linux, also root).</summary>
     public bool OwnerOnly { get; init; }

@@ -22,7 +22,7 @@ internal sealed class EarlyPort : IDisposable
 
         try
         {
-            var endpoint = new IPEndPoint(IPAddress.Parse(options.Listen), options.GrpcPort);
+            var endpoint = new IPEndPoint(ListenAddress.Of(options), options.GrpcPort);
             _socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
             _socket.Listen();
         }

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using MiniMilvus.Host.Security;
 
@@ -29,7 +28,7 @@ internal sealed class WaitingPort(HostOptions options) : IAsyncDisposable
             builder.WebHost.ConfigureKestrel(OwnerOnlyPorts.Use);
         }
 
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Parse(options.Listen), options.HttpPort));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(ListenAddress.Of(options), options.HttpPort));
         _app = builder.Build();
         _app.Run(context =>
         {

@@ -34,6 +34,11 @@ public sealed class ComposeTests
     }
 
     [Fact]
+    public void Every_server_decides_on_the_login() => Assert.All(
+        Read().Services.Values.Where(service => service.Build is not null),
+        server => Assert.Equal("false", server.Environment["MINIMILVUS__Common__Security__AuthorizationEnabled"]));
+
+    [Fact]
     public void Image_contains_the_scripts_that_health_checks_run()
     {
         var scripts = Read().Services.Values.Where(s => s is { Build: not null, Profiles.Length: > 0 }).Select(s => s.Healthcheck!.Test[1]);

@@ -65,6 +65,30 @@ public sealed class ContainerTests
         Assert.True(await second.HasCollectionAsync("kept"));
     }
 
+    [Theory]
+    [InlineData("false", "milvus run standalone", "")]
+    [InlineData("true", "milvus run standalone", "COMMON_SECURITY_AUTHORIZATIONENABLED=true")]
+    [InlineData("true", "milvus run standalone", "MINIMILVUS__COMMON__SECURITY__AUTHORIZATIONENABLED=true")]
+    [InlineData("", "milvus run standalone --config own.json", "")]
+    [InlineData("", "milvus run standalone", "", "appsettings.json")]
+    [InlineData("", "", "")]
+    public async Task Only_Milvuss_command_switches_the_login_off_and_it_overrides_no_setting(
+        string expected, string command, string variable, string file = "own.json")
+    {
+        using var folder = new DataFolder();
+        await File.WriteAllTextAsync(Path.Combine(folder.Path, file), "{}");
+        await File.WriteAllTextAsync(
+            Path.Combine(folder.Path, "minimilvus"), "#!/bin/sh\nenv | grep -i '^MINIMILVUS__.*AuthorizationEnabled=' | cut -d= -f2\n");
+
+        var (code, output) = await Tools.RunAsync(
+            TimeSpan.FromMinutes(1),
+            "sh",
+            ["-c", $"chmod +x minimilvus && {variable} MINIMILVUS_APP=. \"$0\" {command}", $"{Tools.Root}/docker-entrypoint.sh"],
+            folder.Path);
+
+        Assert.Equal((0, expected), (code, output.Trim()));
+    }
+
     private static Task<ServerProcess> StartAsync(string root, string[] environment, string[] arguments) => ServerProcess.StartAsync(
         ["env", $"MINIMILVUS_ROOT={root}", $"MINIMILVUS_APP={Path.GetDirectoryName(ServerProcess.Executable)}", .. environment,
             Path.Combine(Tools.Root, "docker-entrypoint.sh"), .. arguments, .. s_ports]);
