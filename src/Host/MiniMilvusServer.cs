@@ -72,7 +72,6 @@ public sealed class MiniMilvusServer : IAsyncDisposable
     {
         var address = ListenAddress.Of(options);
         using var early = new EarlyPort(options);
-        PrivateDataFolder.Create(options);
         InstructionSets.Choose(options.SimdType);
         Storage.Disk.OwnProcess.ReservePoolThreadsForDisks();
         using var spare = new ThreadComputePool("warm-up", 1);

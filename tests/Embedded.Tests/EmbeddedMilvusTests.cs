@@ -36,6 +36,17 @@ public sealed class EmbeddedMilvusTests : IDisposable
         Assert.Equal([1, 2, 3], await SearchAsync(again.Client));
     }
 
+    [ConditionalFact<Linux>]
+    [System.Runtime.Versioning.SupportedOSPlatform("linux")]
+    public async Task New_folder_is_private_to_its_owner()
+    {
+        var data = Path.Combine(_folder.Path, "data");
+
+        await using var db = await EmbeddedMilvus.OpenAsync(data, s_options);
+
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(data));
+    }
+
     [Fact]
     public async Task Second_open_of_a_folder_is_rejected_and_the_first_continues()
     {

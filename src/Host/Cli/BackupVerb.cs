@@ -68,7 +68,7 @@ internal static class BackupVerb
         var command = Commands.Of(options, output);
         using var connections = command.Connect();
         using var deployment = await command.OpenAsync(connections, ct);
-        using var folder = await BackupFolder.CreateAsync(to, isWhole: true, ct);
+        using var folder = await BackupFolder.CreateAsync(to, ct);
         var (whole, _) = await DeploymentBackup.WriteAsync(
             deployment, folder.Store, id => folder.CreateStoreAsync(id, ct), manifest => output.WriteLineAsync(
                 $"backed up {Describe(manifest)} to {BackupFolder.PathOf(folder.Path, manifest.Collection.Id)}"), time, ct);

@@ -21,7 +21,6 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
         using var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };
         using var http = new HttpClient(handler);
         var demo = hasDemo ? CreateDemo(options.Security, proxies, http) : null;
-        PrivateDataFolder.Create(options);
         using var held = folder.Acquire();
         foreach (var node in nodes)
         {

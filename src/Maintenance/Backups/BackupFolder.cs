@@ -25,10 +25,7 @@ public sealed class BackupFolder : IDisposable
     /// <summary>For a new backup.</summary>
     /// <exception cref="MiniMilvusException">Invalid: something is there already; Conflict: another backup is being written
     /// there.</exception>
-    public static ValueTask<BackupFolder> CreateAsync(string folder, CancellationToken ct) => CreateAsync(folder, isWhole: false, ct);
-
-    /// <param name="isWhole">For a whole deployment. It holds password hashes, so only the owner can read it.</param>
-    internal static async ValueTask<BackupFolder> CreateAsync(string folder, bool isWhole, CancellationToken ct)
+    public static async ValueTask<BackupFolder> CreateAsync(string folder, CancellationToken ct)
     {
         var path = LocalPath("--to", folder);
         RequireEmpty(path);
@@ -37,13 +34,6 @@ public sealed class BackupFolder : IDisposable
         try
         {
             RequireEmpty(path);
-            if (isWhole && !OperatingSystem.IsWindows())
-            {
-                const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-                Directory.CreateDirectory(System.IO.Path.Combine(path, Root), OwnerOnly);
-                Directory.CreateDirectory(System.IO.Path.Combine(path, Collections), OwnerOnly);
-            }
-
             return new BackupFolder(path, held, isOurs, await LocalObjectStore.OpenAsync(new RealDisk(path), Root, ct));
         }
         catch

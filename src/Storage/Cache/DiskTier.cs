@@ -126,7 +126,7 @@ internal sealed partial class DiskTier(IDisk disk, long bytesMax, uint source, L
         try
         {
             await ListOnceAsync(ct);
-            await CreateFolderAsync(ct);
+            await disk.CreateFolderAsync(CachedFile.Folder, ct); // The folder may be deleted at any time.
             MeasureSpace();
             while (NextVictim(bytes) is { } victim)
             {
@@ -182,17 +182,6 @@ internal sealed partial class DiskTier(IDisk disk, long bytesMax, uint source, L
         }
 
         _isListed = true;
-    }
-
-    /// <summary>Runs before every download, because the folder may be deleted at any time.</summary>
-    private async ValueTask CreateFolderAsync(CancellationToken ct)
-    {
-        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-        await disk.CreateFolderAsync(CachedFile.Folder, ct);
-        if (disk is RealDisk real && !OperatingSystem.IsWindows())
-        {
-            File.SetUnixFileMode(Path.Combine(real.Root, CachedFile.Folder), OwnerOnly);
-        }
     }
 
     private void MeasureSpace()
