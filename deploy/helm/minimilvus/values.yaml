@@ -6,7 +6,7 @@ image: minimilvus:local
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# A Secret with the keys roleSecret, rootPassword and, for the bundled MinIO, minioPassword.
+# A Secret with the keys roleSecret and rootPassword, and for the bundled services etcdPassword and minioPassword.
 # The optional key alternateRoleSecret is used to rotate roleSecret (docs/operating/access-control.md).
 # If empty, the chart generates one and keeps it across upgrades and uninstallation.
 existingSecret: ""
@@ -58,7 +58,7 @@ alerts:
   workingSetBytes: 0
 
 etcd:
-  # A single member without authentication, for evaluation. In production, set this to false and list your endpoints.
+  # A single member, for evaluation. In production, set this to false and list your endpoints.
   bundled: true
   endpoints: []
   image: quay.io/coreos/etcd:v3.5.18

@@ -46,9 +46,13 @@ internal sealed class ChartObjects(JsonArray items)
         ? ["curl", "-fsS", $"http://127.0.0.1:{Port(pod, get["port"])}{get["path"]}"]
         : Words(probe["exec"]!["command"]);
 
-    private Container ToContainer(JsonNode pod, string address)
+    private Container ToContainer(JsonNode pod, string address) => ToContainer(pod, Spec(pod), address) with
     {
-        var spec = Spec(pod);
+        Inits = [.. Each(pod["spec"]!["initContainers"]).Select(init => ToContainer(pod, init, address))],
+    };
+
+    private Container ToContainer(JsonNode pod, JsonNode spec, string address)
+    {
         JsonNode?[] probes = [spec["startupProbe"], spec["livenessProbe"], spec["readinessProbe"]];
         var files =
             from mount in Each(spec["volumeMounts"])

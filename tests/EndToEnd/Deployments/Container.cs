@@ -13,6 +13,9 @@ internal sealed record Container(
     /// <summary>The contents of mounted secrets, by path.</summary>
     public Dictionary<string, string> Files { get; init; } = [];
 
+    /// <summary>The init containers of its pod.</summary>
+    public Container[] Inits { get; init; } = [];
+
     /// <summary>Prepends the image's entry point. The installed MinIO stands in for its fork.</summary>
     public static string[] CommandOf(string? image, IEnumerable<string> arguments) => image?.Split(':')[0] switch
     {

@@ -21,11 +21,16 @@ internal sealed partial class ContainerHost : IAsyncDisposable
     /// <summary>The subnet is derived from a reserved port, so concurrent test runs do not share one.</summary>
     public string NextAddress() => $"127.{_subnet / 256}.{_subnet % 256}.{++_addresses}";
 
-    /// <summary>Starts all containers at once, never restarts one, and waits until every probe has passed.</summary>
+    /// <summary>Starts each container after its init containers, never restarts one, and waits until every probe has passed.</summary>
     public async Task StartAsync(IReadOnlyList<Container> containers)
     {
-        foreach (var container in containers)
+        foreach (var container in containers.OrderBy(container => container.Inits.Length))
         {
+            foreach (var init in container.Inits)
+            {
+                await RunAsync(init);
+            }
+
             await CreateFilesAsync(container);
             var start = Tools.StartInfo("env", CommandLine(container, container.Command), Root(container));
             _running[container] = new BackgroundProcess(container.Name, start);

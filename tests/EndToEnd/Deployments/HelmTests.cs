@@ -111,6 +111,9 @@ public sealed class HelmTests
         using var stranger = new MilvusClient(service, "root", "Milvus");
         var rejection = await Assert.ThrowsAsync<RpcException>(() => stranger.HasCollectionAsync("any"));
         Assert.Equal(StatusCode.Unauthenticated, rejection.StatusCode);
+        var (_, metadata) = await Tools.RunAsync(
+            TimeSpan.FromMinutes(1), "curl", ["-sS", $"http://{host.Endpoints["db-etcd:2379"]}/v3/kv/range", "-d", """{"key": "AA=="}"""]);
+        Assert.Contains("user name is empty", metadata, StringComparison.Ordinal);
         await host.AssertServesAsync(writer, reader);
     }
 

@@ -27,6 +27,10 @@
   {{- $_ := set $settings "MetaType" "Etcd" }}
   {{- $_ := set $settings "Scrub:Remote" true }}
   {{- $_ := set $settings "Etcd:Endpoints" (join "," $all.etcd.endpoints | default (printf "%s-etcd:2379" $release)) }}
+  {{- if $all.etcd.bundled }}
+    {{- $_ := set $settings "Etcd:User" "root" }}
+    {{- $_ := set $secrets "Etcd:Password" (list $secret "etcdPassword") }}
+  {{- end }}
 {{- else }}
   {{- $addresses := list }}
   {{- range until (int $all.coordinator.replicas) }}

@@ -58,6 +58,25 @@ spec:
           whenUnsatisfiable: {{ and (eq $role "logstore") ($.Values.requireZones | default false) | ternary "DoNotSchedule" "ScheduleAnyway" }}
           labelSelector:
             matchLabels: {{- include "minimilvus.labels" $component | nindent 14 }}
+      {{- if and (eq $role "coordinator") $.Values.etcd.bundled }}
+      initContainers:
+        - name: protect-etcd
+          image: {{ $values.image | default $.Values.image | quote }}
+          imagePullPolicy: {{ $.Values.imagePullPolicy }}
+          command:
+            - sh
+            - -c
+            - |
+              {{- $.Files.Get "files/protect-etcd.sh" | trim | nindent 14 }}
+            - protect-etcd.sh
+            - http://{{ $.Release.Name }}-etcd:2379
+          env:
+            - name: MINIMILVUS__Etcd__Password
+              valueFrom:
+                secretKeyRef: { name: {{ include "minimilvus.secretName" $ | quote }}, key: etcdPassword }
+          resources: {{ toJson $values.resources }}
+          {{- include "minimilvus.containerSecurity" $ | nindent 10 }}
+      {{- end }}
       containers:
         - name: {{ $role }}
           image: {{ $values.image | default $.Values.image | quote }}

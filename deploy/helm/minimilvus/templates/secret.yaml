@@ -8,7 +8,7 @@ metadata:
     # The volumes outlive the release, so their passwords must too.
     helm.sh/resource-policy: keep
 data:
-  {{- range list "roleSecret" "rootPassword" "minioPassword" }}
+  {{- range list "roleSecret" "rootPassword" "etcdPassword" "minioPassword" }}
   {{ . }}: {{ get $current . | default (randAlphaNum 32 | b64enc) | quote }}
   {{- end }}
   alternateRoleSecret: {{ get $current "alternateRoleSecret" | quote }}
