@@ -76,10 +76,6 @@ internal static partial class Log
     [LoggerMessage(1064, LogLevel.Information, "creating a new database in bucket '{Bucket}' with root path '{RootPath}'")]
     public static partial void NewBucketDeployment(ILogger logger, string bucket, string rootPath);
 
-    [LoggerMessage(1065, LogLevel.Warning,
-        "{Store} has no conditional puts, so the metadata stays in {Folder}; without that folder, the data is lost")]
-    public static partial void MetadataStaysLocal(ILogger logger, string store, string folder);
-
     [LoggerMessage(1070, LogLevel.Warning, "cannot reach {Peer}: {Reason}")]
     public static partial void LinkBroken(ILogger logger, Peer peer, string reason);
 

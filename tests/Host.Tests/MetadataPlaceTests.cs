@@ -67,6 +67,8 @@ public sealed class MetadataPlaceTests : IDisposable
 
         _bucket.Condition = put => put is PutCondition.None ? put : throw MiniMilvusException.Invalid(ErrorReason.NotSupported, "501");
         await AssertRejectedAsync(Options with { MetaType = MetaType.Bucket }, "has no conditional puts");
+        await AssertRejectedAsync(Options, "--metaType embedded and keep the data folder");
+        await RunAsync(Options with { MetaType = MetaType.Embedded });
         await RunAsync(Options);
         Assert.True(HasLocalMetadata);
         Assert.Empty(await ListAsync("meta/"));

@@ -52,14 +52,9 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Pla
 
         if (await (probing ?? probe(loaded)) is { NeedsLock: true, Store: var store })
         {
-            if (isRequired)
-            {
-                throw MiniMilvusException.Invalid(ErrorReason.NotSupported,
-                    $"{store} has no conditional puts, so it cannot hold the metadata; use --metaType etcd or --metaType embedded");
-            }
-
-            Log.MetadataStaysLocal(logger, store, options.DataFolder);
-            return null;
+            throw MiniMilvusException.Invalid(ErrorReason.NotSupported,
+                $"{store} has no conditional puts, so it cannot hold the metadata; use --metaType etcd, "
+                + "or --metaType embedded and keep the data folder, without which the bucket cannot be read");
         }
 
         if (journal.Number == 0)

@@ -69,7 +69,7 @@ public sealed class MoveMetadataTests : IDisposable
         await using var bucket = await FakeS3.StartAsync();
         bucket.Conditions["If-None-Match"] = OnCondition.Rejects;
         _settings = BucketAt(bucket.Endpoint, FakeS3.AccessKey, FakeS3.SecretKey);
-        await using var server = await ServerProcess.HostAsync(Data, _settings);
+        await using var server = await ServerProcess.HostAsync(Data, [.. _settings, "--metaType", "embedded"]);
         Assert.Equal(0, await server.StopAsync());
 
         await RunAsync(0, "warning .*move --to etcd", "doctor");
