@@ -65,9 +65,6 @@ public sealed record ProxyOptions
     /// <summary>Imports that one proxy carries out at a time; the others wait.</summary>
     public int ImportsAtOnce { get; init; } = 2;
 
-    /// <summary>Whether an import may read only the files below <c>import/DATABASE/</c>.</summary>
-    public bool ImportFolderPerDatabase { get; init; }
-
     /// <summary>How often an import says how far it has come, and that its proxy lives.</summary>
     internal TimeSpan ImportReportInterval { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -102,19 +102,37 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Import_reads_only_the_folder_of_its_database()
+    public async Task Import_reads_only_the_folder_of_its_database_unless_an_administrator_asks()
     {
+        await GrantEverythingAsync(OwnDatabase, OwnCollection);
         await _server.StageAsync($"{Hidden}/rows.json", """[{"id": 6, "vector": [1, 0]}]""");
+        await _server.StageAsync("rows.json", """[{"id": 7, "vector": [1, 0]}]""");
         string[] own = ["own_db/rows.json", "/import/own_db/rows.json", "files/import/own_db/rows.json"];
-        string[] foreign = ["hidden_db/rows.json", "import/hidden_db/rows.json", "own_db/../hidden_db/rows.json", "own_db2/rows.json"];
+        string[] foreign =
+        [
+            "rows.json", "hidden_db/rows.json", "import/hidden_db/rows.json", "own_db2/rows.json",
+            "own_db/../hidden_db/rows.json", "import/own_db/../rows.json", @"own_db/..\hidden_db\rows.json",
+        ];
         foreach (var (index, path) in own.Concat(foreign).Index())
         {
             await _server.StageAsync($"{OwnDatabase}/rows.json", $$"""[{"id": {{10 + index}}, "vector": [1, 0]}]""");
-            var created = await Grpc.ImportAsync(
-                new ImportRequest { DbName = OwnDatabase, CollectionName = OwnCollection, Files = { path } }, Headers(SecuredServer.Root));
-            var state = created.Status.Code != 0 ? "rejected"
-                : (await _server.FinishedAsync("jobs/import/describe", new { jobId = created.Tasks[0] })).GetProperty("state").GetString();
-            Assert.Equal((path, own.Contains(path)), (path, state == "Completed"));
+            Assert.Equal((path, own.Contains(path)), (path, await ImportsAsync(Login, path)));
+        }
+
+        Assert.True(await ImportsAsync(SecuredServer.Root, "rows.json"));
+
+        async Task<bool> ImportsAsync(string login, string path)
+        {
+            var request = new ImportRequest { DbName = OwnDatabase, CollectionName = OwnCollection, Files = { path } };
+            var created = await Grpc.ImportAsync(request, Headers(login));
+            if (created.Status.Code != 0)
+            {
+                Assert.Contains("expected a path below 'import/own_db/'", created.Status.Reason, StringComparison.Ordinal);
+                return false;
+            }
+
+            var job = await _server.FinishedAsync("jobs/import/describe", new { jobId = created.Tasks[0] });
+            return job.GetProperty("state").GetString() == "Completed";
         }
     }
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace MiniMilvus.Host.Tests;
 
-/// <summary>An in-process server that requires a login and has an import folder per database.</summary>
+/// <summary>An in-process server that requires a login.</summary>
 internal sealed class SecuredServer : IAsyncDisposable
 {
     public const string Root = "root:Milvus";
@@ -22,7 +22,6 @@ internal sealed class SecuredServer : IAsyncDisposable
         started._server = await MiniMilvusServer.StartAsync(TestHost.In(started._folder.Path) with
         {
             Security = Login,
-            Proxy = new() { ImportFolderPerDatabase = true },
         }, default);
         return started;
     }

@@ -3,7 +3,7 @@ using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Proxy.Access;
 
-/// <summary>Confines an import to the folder of its database (<see cref="ProxyOptions.ImportFolderPerDatabase"/>).</summary>
+/// <summary>Confines the import of a user who is not an administrator to the folder of its database.</summary>
 internal static class ImportFolders
 {
     /// <summary>The same files, each as <c>import/DATABASE/…</c>. The file store rejects paths that contain <c>..</c>.</summary>
@@ -18,6 +18,7 @@ internal static class ImportFolders
         var start = $"/{relative}".IndexOf($"/{folder}", StringComparison.Ordinal);
         return start >= 0 ? relative[start..]
             : relative.StartsWith($"{database}/", StringComparison.Ordinal) ? $"import/{relative}"
-            : throw MiniMilvusException.Invalid($"file '{path}': expected a path below '{folder}', the import folder of the database");
+            : throw MiniMilvusException.Invalid($"file '{path}': expected a path below '{folder}', the import folder of the database; "
+                + "only an administrator can import other files");
     }
 }

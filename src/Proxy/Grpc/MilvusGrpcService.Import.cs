@@ -25,13 +25,15 @@ public sealed partial class MilvusGrpcService
             var database = RpcGuard.Database(context, request.DbName);
             var key = await _handlers.Keys.OfAsync(context, request.IdempotencyKey, ct);
             var mayRepeatIn = Access.AccessInterceptor.MayRepeatIn(context, nameof(Import), database, request);
-            if (key is not null && await _handlers.Importing.FindFirstAsync(database, request, groups, key, mayRepeatIn, ct) is { } first)
+            var requester = RequesterOf(context);
+            if (key is not null
+                && await _handlers.Importing.FindFirstAsync(database, request, groups, key, requester, mayRepeatIn, ct) is { } first)
             {
                 return first;
             }
 
             AdmitWrite(context, database, nameof(Import));
-            return await _handlers.Importing.ImportAsync(database, request, groups, key, RequesterOf(context), ct);
+            return await _handlers.Importing.ImportAsync(database, request, groups, key, requester, ct);
         }, status => new ImportResponse { Status = status }, nameof(Import));
 
     /// <summary>What gRPC's messages have no place for. Whoever asks has been let through by <see cref="GetImportState"/>.</summary>

@@ -25,7 +25,7 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
         string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, IdempotencyKey? key, Requester? requester,
         CancellationToken ct)
     {
-        var command = CommandOf(database, request, groups);
+        var command = CommandOf(database, request, groups, requester);
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         Catalog.Partition(collection, command.Partition);
         var id = await ids.AllocateIdsAsync(1, ct);
@@ -39,11 +39,11 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
     /// <summary>The reply to an earlier attempt, even if the request would now be rejected (S14). Null if there was none.</summary>
     public async ValueTask<ImportResponse?> FindFirstAsync(
         string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, IdempotencyKey key,
-        Func<CollectionRecord, bool> mayRepeatIn, CancellationToken ct)
+        Requester? requester, Func<CollectionRecord, bool> mayRepeatIn, CancellationToken ct)
     {
         await catalog.FreshAsync(ct);
         return owners.WithCurrent(database, request.CollectionName).Where(mayRepeatIn).Select(c => FindKeyed(c, key)).OfType<ImportRecord>()
-            .Where(i => i.Key!.Fingerprint == Fingerprint.Of(CommandOf(database, request, groups)))
+            .Where(i => i.Key!.Fingerprint == Fingerprint.Of(CommandOf(database, request, groups, requester)))
             .Select(i => Created(i.Id)).FirstOrDefault();
     }
 
@@ -53,7 +53,8 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
         catalog.Current.Imports.Values.FirstOrDefault(i => i.Collection == collection.Id && i.Key?.Text == key.Text);
 
     /// <summary>Validates the request. The command has no collection and no id yet.</summary>
-    private CreateImport CommandOf(string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups)
+    private CreateImport CommandOf(
+        string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, Requester? requester)
     {
         if (place is null)
         {
@@ -67,7 +68,11 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
                 $"files: expected 1 to {options.ImportFilesMax} of them, found {given.Sum(g => g.Length)}");
         }
 
-        given = options.ImportFolderPerDatabase ? ImportFolders.Confine(given, database) : given;
+        if (requester is not null)
+        {
+            given = ImportFolders.Confine(given, database);
+        }
+
         foreach (var group in given)
         {
             RowSources.Check(group);
