@@ -42,7 +42,7 @@ internal static class ProxyServices
         var schemas = new SchemaValidator(options);
         var properties = new PropertyRules(given.Loggers.CreateLogger<PropertyRules>());
         var analyzers = new AnalyzerRules(given.ReadClusterVersion);
-        var changes = new AccessChanges(catalog, given.Access);
+        var changes = new AccessChanges(catalog, given.Access, coordinator);
         var counter = new RowCounter(catalog, timestamps, retriever);
         return new ProxyHandlers(
             new RpcGuard(given.Catalog, time, metrics, given.Loggers.CreateLogger<MilvusGrpcService>()),

@@ -78,6 +78,7 @@ public sealed class AccessSequenceTests
             await server.RootAsync("users/create", new { userName = _user, password = "password" });
             await server.RootAsync("roles/create", new { roleName = _user });
             await server.RootAsync("users/grant_role", new { userName = _user, roleName = _user });
+            var collections = new List<(string Database, string Name)>();
             foreach (var dbName in _databases)
             {
                 await server.RootAsync("databases/create", new { dbName });
@@ -85,7 +86,7 @@ public sealed class AccessSequenceTests
                 {
                     var primaryFieldName = $"{dbName}_{collectionName}";
                     await server.RootAsync("collections/create", new { dbName, collectionName, dimension = 2, primaryFieldName });
-                    await server.RootAsync("snapshots/create", new { dbName, collectionName, snapshotName = "s" });
+                    collections.Add((dbName, collectionName));
                 }
             }
 
@@ -96,6 +97,13 @@ public sealed class AccessSequenceTests
 
             await GrantAsync("Query", Pick<string>([.. _databases, "*"]), Pick(s_names[1..]));
             await GrantAsync(seed % 3 == 1 ? "ManageOwnership" : "Query", seed % 3 == 2 ? "*" : _databases[0], "*");
+
+            // The user could not restore a snapshot from before its grants.
+            foreach (var (dbName, collectionName) in collections)
+            {
+                await server.RootAsync("snapshots/create", new { dbName, collectionName, snapshotName = "s" });
+            }
+
             if (seed % 3 == 2)
             {
                 var properties = new Dictionary<string, string> { ["database.force.deny.reading"] = "true" };

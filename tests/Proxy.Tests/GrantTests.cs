@@ -4,6 +4,10 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Access;
+using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 using static MiniMilvus.Proxy.Tests.Wire;
@@ -88,6 +92,33 @@ public sealed class GrantTests : IAsyncLifetime
         }
 
         Assert.Empty(await GrantsAsync("legacy", "*"));
+    }
+
+    [Fact]
+    public async Task Stored_grants_reach_all_history_even_after_other_changes() // (C7)
+    {
+        Ok(await GrantAsync(null, "*", "Query", "a"));
+        Ok(await _world.Service.OperateUserRole(new() { Username = "old", RoleName = Reader }, _world.Call()));
+        var books = _world.Catalog.Current.FindCollection("default", "books")!;
+
+        Assert.Equal(Timestamp.Zero, _world.Access.PermissionsOf("old").ReadableSince(books with { Database = "a" }));
+        Assert.NotEqual(Timestamp.Zero, _world.Access.PermissionsOf(Ann).ReadableSince(books with { Database = "a" }));
+    }
+
+    [Fact]
+    public async Task Stream_that_stalled_before_a_new_access_began_does_not_continue() // (C7)
+    {
+        Ok(await GrantAsync(null, "books", "Query"));
+        var books = _world.Catalog.Current.FindCollection("default", "books")!;
+        var call = _world.Call();
+        call.UserState[AccessInterceptor.UserKey] = Ann;
+        var caller = new Caller(call, _world.Access);
+        var since = caller.ReadableSince(books);
+
+        ContinueFrom(since.Minus(TimeSpan.FromSeconds(1)));
+        Assert.Throws<MiniMilvusException>(() => ContinueFrom(since.Minus(TimeSpan.FromSeconds(10))));
+
+        void ContinueFrom(Timestamp tick) => ReadableHistory.RequireContinuation(new(books.Id, books.CreatedAt, tick, []), caller, books);
     }
 
     [Fact]

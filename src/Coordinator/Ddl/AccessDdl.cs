@@ -39,8 +39,21 @@ internal sealed class AccessDdl(DdlContext context)
             $"users and roles: expected a change based on version {known}, found version {command.Record.Version - 1}; reload and retry");
     }
 
-    public ValueTask<CatalogChange> MoveGrantsAsync(CollectionRecord from, CollectionRecord to, CancellationToken ct) => RewriteAsync(
-        g => IsOn(g, from.Database, from.Name) ? g with { Database = to.Database, ObjectName = to.Name } : g, ct);
+    /// <summary>A grant that already names the new name applies to the collection only from now on (C7).</summary>
+    public ValueTask<CatalogChange> MoveGrantsAsync(CollectionRecord from, CollectionRecord to, CancellationToken ct)
+    {
+        return RewriteAsync(Move, ct);
+
+        GrantRecord Move(GrantRecord grant)
+        {
+            if (IsOn(grant, from.Database, from.Name))
+            {
+                return grant with { Database = to.Database, ObjectName = to.Name };
+            }
+
+            return IsOn(grant, to.Database, to.Name) ? grant with { Since = to.UpdatedAt.Value } : grant;
+        }
+    }
 
     /// <param name="name">A collection or an alias.</param>
     public ValueTask<CatalogChange> DropGrantsAsync(string database, string name, CancellationToken ct) =>
@@ -76,10 +89,11 @@ internal sealed class AccessDdl(DdlContext context)
             return new CatalogChange([], []);
         }
 
+        var equalGrants = access.Grants.Select(rewrite).OfType<GrantRecord>().GroupBy(grant => grant.Identity());
         var changed = access with
         {
             Version = access.Version + 1,
-            Grants = [.. access.Grants.Select(rewrite).OfType<GrantRecord>().DistinctBy(g => g with { Grantor = "" })],
+            Grants = [.. equalGrants.Select(grants => grants.MinBy(grant => grant.Since)!)],
         };
         return new CatalogChange(
             [new MetaCompare.ModRevision(entry.Key, entry.ModRevision)], [new MetaOperation.Put(entry.Key, Encode(changed))]);

@@ -73,7 +73,11 @@ internal sealed class AliasDdl(DdlContext context)
         }
 
         var former = await RememberAsync(old, ct);
-        var value = CatalogCodec.Encode(new AliasRecord(database, alias, record.Id, await context.NowAsync(ct)));
+
+        // Grants on the alias apply from this time (C7), so a repeated request must not advance it.
+        var previous = old is null ? null : CatalogCodec.Alias(old);
+        var pointsSince = previous?.Collection == record.Id ? previous.CreatedAt : await context.NowAsync(ct);
+        var value = CatalogCodec.Encode(new AliasRecord(database, alias, record.Id, pointsSince));
         var result = await context.Meta.TransactAsync(
             [new MetaCompare.ModRevision(key, old?.ModRevision ?? 0), MetaCompare.IsAbsent(named),
                 new MetaCompare.CreateRevision(entry.Key, entry.CreateRevision), .. former.Compares],

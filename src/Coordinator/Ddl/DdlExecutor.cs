@@ -252,6 +252,8 @@ internal sealed class DdlExecutor(
             Name = command.NewName,
             Schema = record.Schema with { Name = command.NewName },
             UpdatedAt = now,
+            RenamedAt = command.NewName == record.Name ? record.RenamedAt : now,
+            MovedAt = database == record.Database ? record.MovedAt : now,
         };
         var grants = await _access.MoveGrantsAsync(record, renamed, ct);
         var result = await context.Meta.TransactAsync(

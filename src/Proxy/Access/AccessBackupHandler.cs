@@ -82,7 +82,8 @@ internal sealed class AccessBackupHandler(AccessChanges changes, AccessControl c
             RoleHandler.Require(access, grant.Role?.Name ?? "");
         }
 
-        return access with { Grants = [.. access.Grants.Union(backup.Grants.Select(RoleHandler.FromWire))] };
+        var restored = backup.Grants.Select(RoleHandler.FromWire);
+        return access with { Grants = [.. access.Grants.UnionBy(restored, grant => grant.Identity())] };
     }
 
     private static void ThrowIfTaken(bool isTaken, string what, string name)

@@ -1,13 +1,14 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 
 namespace MiniMilvus.Proxy.Access;
 
 /// <summary>Users, roles and privileges, read fresh and changed one version at a time.</summary>
-internal sealed class AccessChanges(Catalog catalog, AccessControl access)
+internal sealed class AccessChanges(Catalog catalog, AccessControl access, ITimestampOracle oracle)
 {
     private const int TriesMax = 20;
 
@@ -25,9 +26,10 @@ internal sealed class AccessChanges(Catalog catalog, AccessControl access)
                 return StatusMapper.Success();
             }
 
+            var stamped = AccessTimes.Stamp(read, changed, (await oracle.AllocateTimestampsAsync(1, ct)).First);
             try
             {
-                await catalog.ExecuteAsync(new ChangeAccess(changed with { Version = read.Version + 1 }), ct);
+                await catalog.ExecuteAsync(new ChangeAccess(stamped with { Version = read.Version + 1 }), ct);
                 return StatusMapper.Success();
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict && tries < TriesMax)

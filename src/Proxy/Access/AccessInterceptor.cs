@@ -4,6 +4,7 @@ using Grpc.Core.Interceptors;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Storage.Catalog;
 
@@ -20,6 +21,7 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
 
     private const string PermissionsKey = "minimilvus-permissions";
     private const string RequesterKey = "minimilvus-requester";
+    private const string ReadableSinceKey = "minimilvus-readable-since";
     private const string DenialKey = "minimilvus-denial";
 
     /// <summary>An id that is never allocated.</summary>
@@ -81,6 +83,10 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
     internal static Requester? RequesterOf(ServerCallContext context) =>
         context.UserState.TryGetValue(RequesterKey, out var requester) ? (Requester)requester : null;
 
+    /// <summary>Always zero for an administrator and without authentication.</summary>
+    internal static ReadableSince ReadableSinceOf(ServerCallContext context) =>
+        context.UserState.TryGetValue(ReadableSinceKey, out var since) ? (ReadableSince)since : _ => Timestamp.Zero;
+
     /// <summary>Throws if the call was let through only to look up the result of an earlier attempt.</summary>
     internal static void RequireMayWrite(ServerCallContext context)
     {
@@ -127,6 +133,12 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
 
         var permissions = access.PermissionsOf(user);
         context.UserState[PermissionsKey] = permissions;
+        context.UserState[ReadableSinceKey] = new ReadableSince(collection =>
+        {
+            // The handler resolves the name again, and may find another collection under it.
+            var latest = access.HaveNamesChanged(permissions.Snapshot) ? access.PermissionsOf(user) : permissions;
+            return latest.ReadableSince(collection);
+        });
         HideForeignIds(request, permissions);
         var rpc = context.Method[(context.Method.LastIndexOf('/') + 1)..];
         var current = RpcGuard.Database(context, "");

@@ -141,6 +141,7 @@ internal sealed class RoleHandler(AccessChanges changes, SchemaValidator names)
         bool IsSame(GrantRecord stored) => grant == stored with
         {
             Grantor = grant.Grantor,
+            Since = grant.Since,
             Object = type is null && grant.Privilege != Privileges.All ? grant.Object : stored.Object,
         };
     }

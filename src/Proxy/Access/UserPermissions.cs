@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Storage.Catalog;
 
@@ -50,6 +51,12 @@ internal sealed class UserPermissions
         return (need.Object == RpcNeed.User && target.Name == _user) || _grants.Exists(
             g => IsInScope(g, need.Scope, target.Database) && Names(g, need, target) && Privileges.Includes(_access, g, need.Privilege));
     }
+
+    public bool MayRead(AccessTarget target) => Permits(RpcTable.Needs["Query"], target) || Permits(RpcTable.Needs["Search"], target);
+
+    /// <inheritdoc cref="Access.ReadableSince"/>
+    public Timestamp ReadableSince(CollectionRecord collection) =>
+        AccessTimes.Find(_access, _access.Users.GetValueOrDefault(_user), _grants, collection, Snapshot);
 
     /// <summary>Whether the grants permit a request by this name, whichever collection has it.</summary>
     public bool PermitsAnyOwner(RpcNeed need, AccessTarget name) =>

@@ -72,6 +72,8 @@ public sealed partial class MilvusGrpcService
 
     private static Requester? RequesterOf(ServerCallContext context) => AccessInterceptor.RequesterOf(context);
 
+    private static ReadableSince ReadableSinceOf(ServerCallContext context) => AccessInterceptor.ReadableSinceOf(context);
+
     private static bool CanSee(ServerCallContext context, string database) =>
         AccessInterceptor.PermissionsOf(context)?.CanSee(database) ?? true;
 

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Proxy.Access;
 using WireStatus = MiniMilvus.Contracts.Wire.Common.Status;
 
 namespace MiniMilvus.Proxy.Grpc;
@@ -34,7 +35,11 @@ public sealed partial class MilvusGrpcService
             var source = Database(context, request.DbName);
             var target = request.TargetDbName.Length > 0 ? Database(context, request.TargetDbName) : source;
             _handlers.Restrictions.CheckTransfer(nameof(RestoreSnapshot), source, target);
-            return _handlers.Restores.RestoreAsync(source, target, request, RequesterOf(context), ct);
+
+            // An operator who cannot read the fork learns nothing from it.
+            var readsFork = AccessInterceptor.PermissionsOf(context)?.MayRead(new(target, request.TargetCollectionName)) == true;
+            var readableSince = readsFork ? ReadableSinceOf(context) : null;
+            return _handlers.Restores.RestoreAsync(source, target, request, RequesterOf(context), readableSince, ct);
         }, status => new RestoreSnapshotResponse { Status = status });
 
     public override Task<GetRestoreSnapshotStateResponse> GetRestoreSnapshotState(

@@ -76,15 +76,17 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
 
     public override Task<SearchResults> Search(SearchRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Catalog.ReadAsync(Database(context, request.DbName), request.CollectionName,
-            db => _handlers.Searching.SearchAsync(db, request, context.RequestHeaders.GetValue("user-agent") ?? "", ct), ct), FailedSearch);
+            db => _handlers.Searching.SearchAsync(
+                db, request, context.RequestHeaders.GetValue("user-agent") ?? "", ReadableSinceOf(context), ct), ct), FailedSearch);
 
     public override Task<SearchResults> HybridSearch(HybridSearchRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Catalog.ReadAsync(Database(context, request.DbName), request.CollectionName,
-            db => _handlers.HybridSearching.SearchAsync(db, request, ct), ct), FailedSearch);
+            db => _handlers.HybridSearching.SearchAsync(db, request, ReadableSinceOf(context), ct), ct), FailedSearch);
 
     public override Task<QueryResults> Query(QueryRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Querying.QueryAsync(
-            Database(context, request.DbName), request, RpcGuard.Headers(context).GetValue("user-agent") ?? "", ct),
+            Database(context, request.DbName), request, RpcGuard.Headers(context).GetValue("user-agent") ?? "",
+            ReadableSinceOf(context), ct),
             status => new QueryResults { Status = status });
 
     public override Task<FlushResponse> Flush(FlushRequest request, ServerCallContext context) =>

@@ -7,6 +7,8 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Reading;
@@ -25,7 +27,8 @@ internal sealed class QueryHandler(
     public const string Count = "count(*)";
 
     /// <param name="client">The client's user-agent header.</param>
-    public async ValueTask<QueryResults> QueryAsync(string database, QueryRequest request, string client, CancellationToken ct)
+    public async ValueTask<QueryResults> QueryAsync(
+        string database, QueryRequest request, string client, ReadableSince readableSince, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
         var isNode = NodeIterators.IsClient(client);
@@ -45,11 +48,12 @@ internal sealed class QueryHandler(
                 _nodeIterators.RequireSame(collection, request);
             }
 
-            return (collection, await QueryAsync(collection, request, ct));
+            return (collection, await QueryAsync(collection, request, readableSince(collection), ct));
         }
     }
 
-    private async ValueTask<QueryResults> QueryAsync(CollectionRecord collection, QueryRequest request, CancellationToken ct)
+    private async ValueTask<QueryResults> QueryAsync(
+        CollectionRecord collection, QueryRequest request, Timestamp readableSince, CancellationToken ct)
     {
         var isCount = request.OutputFields.Any(IsCount);
         var parameters = RequestParams.Of(request.QueryParams);
@@ -80,7 +84,11 @@ internal sealed class QueryHandler(
         var output = isCount ? null : OutputFields.Of(request.OutputFields, collection.Schema, withKey: true);
         Retriever.CheckLoaded(collection);
         var level = new ConsistencyRequest((ConsistencyLevel)request.ConsistencyLevel, request.GuaranteeTimestamp,
-            request.UseDefaultConsistency, parameters.Flag("iterator")) { TravelTimestamp = request.TravelTimestamp };
+            request.UseDefaultConsistency, parameters.Flag("iterator"))
+        {
+            TravelTimestamp = request.TravelTimestamp,
+            ReadableSince = readableSince,
+        };
         var read = Retriever.RequestFor(collection) with
         {
             Partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp),

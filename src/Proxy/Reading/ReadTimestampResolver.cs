@@ -23,6 +23,9 @@ internal readonly record struct ConsistencyRequest(ConsistencyLevel Level, ulong
     /// <summary>The request's travel_timestamp: read the collection as it was at that time. 0 = the present.</summary>
     public ulong TravelTimestamp { get; init; }
 
+    /// <summary>When the caller's access to the collection began. No read runs at an earlier timestamp (C7).</summary>
+    public Timestamp ReadableSince { get; init; }
+
     /// <summary>Whether this is known to be an iterator's first page, so that its timestamp is only a lower bound.</summary>
     public bool IsFirstPage { get; init; }
 
@@ -61,13 +64,20 @@ internal sealed class ReadTimestampResolver(
 
         if (request.ExactTimestamp is { } exact)
         {
-            return await CheckedAsync(request.TravelTimestamp > 0 ? "travel_timestamp" : "guarantee_timestamp", exact, ct);
+            var name = request.TravelTimestamp > 0 ? "travel_timestamp" : "guarantee_timestamp";
+            if (exact < request.ReadableSince)
+            {
+                throw MiniMilvusException.Invalid($"{name}: expected at least {request.ReadableSince.Value}, when the user's access to "
+                    + $"collection '{collection.Name}' began, found {exact.Value}; only an administrator can read earlier states");
+            }
+
+            return await CheckedAsync(name, exact, ct);
         }
 
         Timestamp guarantee;
         try
         {
-            guarantee = await ResolveLevelAsync(request, collection, ct);
+            guarantee = Timestamp.Later(await ResolveLevelAsync(request, collection, ct), request.ReadableSince);
         }
         catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull)
         {

@@ -8,6 +8,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
@@ -28,7 +29,8 @@ internal sealed class HybridSearchHandler(
 {
     private readonly HybridSearcher _hybrid = new(searcher, grouped, new BoostedSearcher(searcher, retriever, options), retriever);
 
-    public async ValueTask<SearchResults> SearchAsync(string database, HybridSearchRequest request, CancellationToken ct)
+    public async ValueTask<SearchResults> SearchAsync(
+        string database, HybridSearchRequest request, ReadableSince readableSince, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
         if (request.FunctionChains.Count > 0)
@@ -64,6 +66,7 @@ internal sealed class HybridSearchHandler(
             (ConsistencyLevel)request.ConsistencyLevel, request.GuaranteeTimestamp, request.UseDefaultConsistency)
         {
             TravelTimestamp = request.TravelTimestamp,
+            ReadableSince = readableSince(collection),
         };
         var searches = request.Requests
             .Select((sub, i) => Prepare(collection, sub, plans[i], fields, request.PartitionNames, level, parameters, budget, ct))

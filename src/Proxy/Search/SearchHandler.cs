@@ -7,6 +7,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
@@ -31,7 +32,8 @@ internal sealed class SearchHandler(
     private volatile int _clusterVersion = readClusterVersion is null ? ProtocolVersion.Current : ProtocolVersion.First;
 
     /// <param name="client">The client's user-agent header.</param>
-    public async ValueTask<SearchResults> SearchAsync(string database, SearchRequest request, string client, CancellationToken ct)
+    public async ValueTask<SearchResults> SearchAsync(
+        string database, SearchRequest request, string client, ReadableSince readableSince, CancellationToken ct)
     {
         CheckSupported(request, isPart: false);
         var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
@@ -52,7 +54,7 @@ internal sealed class SearchHandler(
             iterator.Version = await FindTokenVersionAsync(ct);
         }
 
-        var level = ConsistencyOf(request, plan, iterator);
+        var level = ConsistencyOf(request, plan, iterator) with { ReadableSince = readableSince(collection) };
         var partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp);
         var fields = FieldsOf(output, plan.Order, functions.Decay, highlighter);
         var search = new PreparedSearch(collection, plan, queries, filter, fields, partitions) { Rows = rows, Budget = budget };

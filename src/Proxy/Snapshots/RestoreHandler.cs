@@ -4,6 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 
@@ -17,8 +18,10 @@ internal sealed class RestoreHandler(Catalog catalog, IIdAllocator ids)
 
     private static readonly string[] s_timeFormats = ["yyyy-MM-dd'T'HH:mm:ssK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK"];
 
+    /// <param name="readableSince">Null if the caller may restore any state (C7).</param>
     public async ValueTask<RestoreSnapshotResponse> RestoreAsync(
-        string database, string targetDatabase, RestoreSnapshotRequest request, Requester? requester, CancellationToken ct)
+        string database, string targetDatabase, RestoreSnapshotRequest request, Requester? requester, ReadableSince? readableSince,
+        CancellationToken ct)
     {
         if (request.RewriteData)
         {
@@ -35,6 +38,13 @@ internal sealed class RestoreHandler(Catalog catalog, IIdAllocator ids)
         var at = time is null or "now" ? default(Timestamp?) : Parse(time);
         var view = await catalog.FreshAsync(ct);
         var source = Catalog.Require(view, database, request.CollectionName);
+        var restoredAt = at ?? view.Snapshots.GetValueOrDefault((source.Id, request.Name))?.At;
+        if (readableSince?.Invoke(source) is { } since && restoredAt < since)
+        {
+            throw MiniMilvusException.Invalid($"restore: expected a state at or after timestamp {since.Value}, when the user's access to "
+                + $"collection '{source.Name}' began, found that of {restoredAt.Value.Value}; ask an administrator to restore it");
+        }
+
         CollectionHandler.CheckRoom(view, targetDatabase);
         var id = new CollectionId(await ids.AllocateIdsAsync(1, ct));
         var command = new RestoreSnapshot(database, source.Name, request.Name, targetDatabase, request.TargetCollectionName, id, at);

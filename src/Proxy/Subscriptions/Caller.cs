@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Access;
 
 namespace MiniMilvus.Proxy.Subscriptions;
@@ -16,6 +17,10 @@ internal sealed class Caller(ServerCallContext context, AccessControl access)
     public bool IsAdministrator => User.Length == 0 || access.IsAdministrator(User);
 
     public bool MayUse(SubscriptionRecord subscription) => subscription.Owner == User || IsAdministrator;
+
+    /// <inheritdoc cref="Access.ReadableSince"/>
+    public Timestamp ReadableSince(CollectionRecord collection) =>
+        IsAdministrator ? Timestamp.Zero : access.PermissionsOf(User).ReadableSince(collection);
 
     /// <exception cref="RpcException">The user may no longer make this request.</exception>
     public void Authorize(IMessage request)

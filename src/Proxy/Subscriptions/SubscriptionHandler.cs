@@ -59,9 +59,12 @@ internal sealed class SubscriptionHandler(
         {
             await catalog.RequireLeaseAsync(token);
             requested.RequireRefersTo(changes.Collection, start.Tick);
-            checkedAt = checkedAt == catalog.Current.Revision
-                ? checkedAt
-                : Check(request, database, changes.Collection, caller, subscription);
+            if (checkedAt != catalog.Current.Revision)
+            {
+                checkedAt = Check(request, database, changes.Collection, caller, subscription);
+                ReadableHistory.RequireContinuation(subscriber.Sent ?? start, caller, changes.Collection);
+            }
+
             await write(response, token);
             subscriber.Sent = last;
             subscriber.Count(response.Events.Count);
@@ -142,6 +145,8 @@ internal sealed class SubscriptionHandler(
         }
 
         var start = await starts.FindAsync(request, collection, open, ct);
+        var snapshot = catalog.Current;
+        ReadableHistory.RequireStart(start, caller, snapshot.FindCollection(collection.Id) ?? collection, snapshot);
         if (request.HasTimestamp)
         {
             requested.RequireNoOtherOwner(new Timestamp(request.Timestamp));

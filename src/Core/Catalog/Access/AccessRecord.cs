@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace MiniMilvus.Core.Catalog;
 
@@ -17,4 +18,8 @@ public sealed record AccessRecord
     public required ImmutableSortedDictionary<string, string> Roles { get; init; }
     public required ImmutableArray<GrantRecord> Grants { get; init; }
     public required ImmutableSortedDictionary<string, ImmutableSortedSet<string>> PrivilegeGroups { get; init; }
+
+    /// <summary>The timestamp from which each custom group has included Query or Search. An earlier release stored none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableSortedDictionary<string, ulong>? GroupReadsSince { get; init; }
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace MiniMilvus.Core.Catalog;
 
 /// <summary>One privilege of one role.</summary>
@@ -6,4 +8,12 @@ namespace MiniMilvus.Core.Catalog;
 /// <param name="ObjectName">"*" = all.</param>
 /// <param name="Database">"*" = all.</param>
 /// <param name="Grantor">The user who gave it.</param>
-public sealed record GrantRecord(string Role, string Privilege, string Object, string ObjectName, string Database, string Grantor);
+public sealed record GrantRecord(string Role, string Privilege, string Object, string ObjectName, string Database, string Grantor)
+{
+    /// <summary>The timestamp from which it applies; 0 if an earlier release stored it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ulong Since { get; init; }
+
+    /// <summary>The same grant without its history, for comparisons.</summary>
+    public GrantRecord Identity() => this with { Grantor = "", Since = 0 };
+}

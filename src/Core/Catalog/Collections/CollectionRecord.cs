@@ -34,6 +34,15 @@ public sealed record CollectionRecord
     } = ImmutableSortedDictionary<string, string>.Empty;
     public required Timestamp CreatedAt { get; init; }
     public required Timestamp UpdatedAt { get; init; }
+
+    /// <summary>When it got its present name; zero if it was created with it. Grants that name it in every database apply since.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Timestamp RenamedAt { get; init; }
+
+    /// <summary>When it came from another database; zero if it never did. Grants on all of its database apply since.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Timestamp MovedAt { get; init; }
+
     /// <summary>Whether the user asked for it to be loaded; query nodes follow this.</summary>
     public bool IsLoaded { get; init; }
     /// <summary>Of a loaded collection: partitions were named, so that those made later are not loaded by themselves.</summary>
