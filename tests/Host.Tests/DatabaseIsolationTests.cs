@@ -59,7 +59,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
         await ProbeAsync(hidden, s_absent, new(s_absent, OwnDatabase, "", OwnCollection, ""), All);
     }
 
-    /// <summary>A collection per tenant: the user's own collection is in the hidden database, and public has no grants.</summary>
+    /// <summary>A collection per tenant: the user's own collection is in the hidden database.</summary>
     [Fact]
     [Trait("Speed", "Slow")]
     public async Task User_with_every_privilege_on_one_collection_cannot_read_change_or_discover_another()
@@ -69,12 +69,6 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
         await _server.RootAsync("aliases/create", new { collectionName = OwnCollection, aliasName = "own_alias" }, Hidden);
         await _server.RootAsync("partitions/create", new { collectionName = OwnCollection, partitionName = "spare_part" }, Hidden);
         await GrantEverythingAsync(Hidden, OwnCollection);
-        foreach (var grant in UserPermissions.PublicGrants)
-        {
-            var revoked = new { roleName = grant.Role, grant.Privilege, objectType = grant.Object, objectName = "*", dbName = "*" };
-            await _server.RootAsync("roles/revoke_privilege", JsonSerializer.SerializeToElement(revoked, JsonSerializerOptions.Web));
-        }
-
         var absent = s_absent with { Database = Hidden, DatabaseId = hidden.DatabaseId };
         var own = new IsolationProbe(absent, Hidden, "", OwnCollection, "");
         foreach (var route in "collections/describe collections/has entities/insert entities/query indexes/list aliases/list".Split(' '))

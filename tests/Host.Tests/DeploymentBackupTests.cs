@@ -50,7 +50,7 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
             ("roles/create", "{'roleName': 'reader'}"),
             ("users/grant_role", "{'userName': 'ann', 'roleName': 'reader'}"),
             ("roles/grant_privilege_v2", "{'roleName': 'reader', 'privilege': 'Query', 'dbName': 'shop', 'collectionName': 'library'}"),
-            ("roles/revoke_privilege_v2", "{'roleName': 'public', 'privilege': 'ListAliases', 'dbName': '*', 'collectionName': '*'}"),
+            ("roles/grant_privilege_v2", "{'roleName': 'public', 'privilege': 'ListAliases', 'dbName': '*', 'collectionName': '*'}"),
             ("databases/alter_properties", "{'dbName': 'shop', 'properties': {'database.force.deny.writing': 'true'}}"),
         ];
         var initial = await _source.TextAsync("roles/describe", """{"roleName": "public"}""");

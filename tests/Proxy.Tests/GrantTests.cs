@@ -122,6 +122,34 @@ public sealed class GrantTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Initial_grants_of_public_are_gone_and_the_same_grant_of_an_administrator_stays()
+    {
+        var secrets = new DescribeCollectionRequest { CollectionName = "secrets" };
+        Assert.Empty(await GrantsAsync("public", "*"));
+        Assert.False(await _world.IsPermittedAsync("old", "DescribeCollection", secrets));
+
+        var grantor = new GrantorEntity { Privilege = new() { Name = "DescribeCollection" } };
+        Ok(await _world.Service.OperatePrivilegeV2(
+            new() { Role = new() { Name = "public" }, Grantor = grantor, DbName = "*", CollectionName = "*" }, _world.Call()));
+        Ok(await GrantAsync(null, "books", "Query"));
+        Assert.True(await _world.IsPermittedAsync("old", "DescribeCollection", secrets));
+    }
+
+    [Theory]
+    [InlineData("Insert", "books")]
+    [InlineData("Search", "current")]
+    [InlineData("DropCollection", "*")]
+    public async Task Any_privilege_on_a_collection_includes_describing_it(string privilege, string name)
+    {
+        Ok(await GrantAsync(null, name, privilege));
+
+        Assert.True(await MayAsync("DescribeCollection", new DescribeCollectionRequest { CollectionName = "books" }));
+        Assert.True(await MayAsync("DescribeIndex", new DescribeIndexRequest { CollectionName = "current" }));
+        Assert.True(await MayAsync("DescribeAlias", new DescribeAliasRequest { Alias = "current" }));
+        Assert.Equal(name == "*", await MayAsync("DescribeCollection", new DescribeCollectionRequest { CollectionName = "secrets" }));
+    }
+
+    [Fact]
     public async Task Move_between_databases_needs_the_privilege_in_both()
     {
         var (from, to) = (new RenameCollectionRequest { NewDBName = "a" }, new RenameCollectionRequest { DbName = "a", NewDBName = "b" });

@@ -9,8 +9,22 @@ internal static class AccessMapping
     /// <summary>In <c>base.properties</c> of BackupRBAC and RestoreRBAC, this includes root and the grants of the built-in roles.</summary>
     public const string WholeKey = "minimilvus.whole";
 
-    /// <summary>Omits the built-in roles, which every server has, but not their grants.</summary>
-    public static RBACMeta ToWire(AccessRecord access) => new()
+    /// <summary>
+    /// Omits the built-in roles, which every server has, but not their grants. The message has no place for the timestamp of a grant, so
+    /// it lists public to say that its grants are an administrator's, if they could be taken for <see cref="InitialGrants"/>.
+    /// </summary>
+    public static RBACMeta ToWire(AccessRecord access)
+    {
+        var backup = Convert(InitialGrants.RemoveFrom(access));
+        if (access.Grants.Any(grant => grant.Since > 0 && InitialGrants.Match(grant)))
+        {
+            backup.Roles.Add(new RoleEntity { Name = AccessRecord.PublicRole });
+        }
+
+        return backup;
+    }
+
+    private static RBACMeta Convert(AccessRecord access) => new()
     {
         Users =
         {

@@ -73,7 +73,7 @@ internal sealed class DeploymentRestore(
     private static IEnumerable<(string Name, object Value)> ItemsOf(RBACMeta access) =>
     [
         .. access.Users.Where(user => user.User != AccessRecord.Root).Select(user => ($"user '{user.User}'", user)),
-        .. access.Roles.Select(role => ($"role '{role.Name}'", role)),
+        .. access.Roles.Where(role => !AccessMapping.IsBuiltIn(role.Name)).Select(role => ($"role '{role.Name}'", role)),
         .. access.PrivilegeGroups.Select(group => ($"privilege group '{group.GroupName}'", group)),
         .. access.Grants.Where(g => !AccessMapping.IsBuiltIn(g.Role.Name)).Select(grant => ($"role '{grant.Role.Name}'", grant)),
     ];

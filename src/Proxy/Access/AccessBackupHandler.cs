@@ -82,7 +82,8 @@ internal sealed class AccessBackupHandler(AccessChanges changes, AccessControl c
             RoleHandler.Require(access, grant.Role?.Name ?? "");
         }
 
-        var restored = backup.Grants.Select(RoleHandler.FromWire);
+        var listsPublic = backup.Roles.Any(role => role.Name == AccessRecord.PublicRole);
+        var restored = backup.Grants.Select(RoleHandler.FromWire).Where(grant => listsPublic || !InitialGrants.Match(grant));
         return access with { Grants = [.. access.Grants.UnionBy(restored, grant => grant.Identity())] };
     }
 

@@ -22,7 +22,7 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
         Users = ImmutableSortedDictionary<string, UserRecord>.Empty.Add(
             AccessRecord.Root, new UserRecord(_root.Hash, [AccessRecord.AdminRole], "")),
         Roles = ImmutableSortedDictionary<string, string>.Empty.Add(AccessRecord.AdminRole, "").Add(AccessRecord.PublicRole, ""),
-        Grants = UserPermissions.PublicGrants,
+        Grants = [],
         PrivilegeGroups = ImmutableSortedDictionary<string, ImmutableSortedSet<string>>.Empty,
     };
 

@@ -224,6 +224,6 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
                 ? id
                 : UnknownId;
 
-        bool IsVisible(CollectionRecord? owner) => owner is not null && permissions.MayKnow(new(owner.Database, owner.Name));
+        bool IsVisible(CollectionRecord? owner) => owner is not null && permissions.MayDescribe(new(owner.Database, owner.Name));
     }
 }

@@ -59,6 +59,9 @@ internal static class Privileges
         })
         .ToFrozenDictionary(StringComparer.Ordinal);
 
+    /// <summary>The privileges of the collection level. Each includes those that describe the collection.</summary>
+    public static FrozenSet<string> OnCollections { get; } = Groups["CollectionAdmin"];
+
     /// <summary>The groups of the v1 API, which span levels. A custom group with one of these names takes precedence.</summary>
     public static FrozenDictionary<string, FrozenSet<string>> V1Groups { get; } = new[]
     {

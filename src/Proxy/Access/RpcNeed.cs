@@ -23,5 +23,8 @@ internal readonly record struct RpcNeed(string Privilege, string Object, GrantSc
     public const string User = "User";
 
     /// <summary>Whether a grant on one collection counts. Milvus gives some such privileges the type Global.</summary>
-    public bool IsOnCollection => Object == Collection || Privilege is "DescribeCollection" or "DescribeAlias" or "ListAliases";
+    public bool IsOnCollection => Object == Collection || Describes;
+
+    /// <summary>Whether every other privilege on a collection includes this one.</summary>
+    public bool Describes => Privilege is "DescribeCollection" or "DescribeAlias" or "ListAliases" or "IndexDetail";
 }

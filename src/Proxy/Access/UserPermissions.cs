@@ -21,35 +21,40 @@ internal sealed class UserPermissions
         _grants = [.. access.Grants.Where(g => _roles.Contains(g.Role))];
     }
 
-    /// <summary>The initial grants of the public role. They apply only in databases where the user has another grant.</summary>
-    public static ImmutableArray<GrantRecord> PublicGrants { get; } =
-    [
-        new(AccessRecord.PublicRole, "DescribeCollection", RpcNeed.Global, Privileges.All, Privileges.All, AccessRecord.Root),
-        new(AccessRecord.PublicRole, "ListAliases", RpcNeed.Global, Privileges.All, Privileges.All, AccessRecord.Root),
-        new(AccessRecord.PublicRole, "IndexDetail", RpcNeed.Collection, Privileges.All, Privileges.All, AccessRecord.Root),
-    ];
-
     public CatalogSnapshot Snapshot { get; }
 
     public bool HasRole(string role) => _roles.Contains(role);
 
-    public bool CanSee(string database) => _grants.Exists(g => IsIn(g, database) && !IsInitial(g));
-
-    public bool CanSee(CollectionRecord collection) => HasGrantOn(new(collection.Database, collection.Name));
+    public bool CanSee(string database) => _grants.Exists(g => IsIn(g, database));
 
     /// <summary>Whether the user may learn that the collection or alias exists. If not, it looks like one that does not.</summary>
-    public bool MayKnow(AccessTarget target) => HasGrantOn(target) || Permits(RpcTable.Needs["DescribeCollection"], target);
+    public bool CanSee(AccessTarget target) => MayDescribe(target)
+        || _grants.Exists(g => IsIn(g, target.Database) && g.ObjectName == Privileges.All && Includes(g, "ShowCollections"));
+
+    /// <summary>
+    /// Whether the user has any privilege on the collection, under its name or an alias. Clients describe a collection before most calls,
+    /// so every such privilege includes that.
+    /// </summary>
+    public bool MayDescribe(AccessTarget target) => _grants.Exists(g => IsIn(g, target.Database) && Covers(g, target)
+        && (Privileges.OnCollections.Any(privilege => Includes(g, privilege))
+            || (g.ObjectName == Privileges.All && Includes(g, "DropCollection"))));
 
     public bool Permits(RpcNeed need, AccessTarget target)
     {
         var isVisible = need.Scope != GrantScope.Database || target.Database is null || CanSee(target.Database);
         if (!isVisible || need.Privilege.Length == 0)
         {
-            return isVisible && (need.Scope != GrantScope.Database || target.Name is null || MayKnow(target));
+            return isVisible && (need.Scope != GrantScope.Database || target.Name is null || MayDescribe(target));
         }
 
-        return (need.Object == RpcNeed.User && target.Name == _user) || _grants.Exists(
-            g => IsInScope(g, need.Scope, target.Database) && Names(g, need, target) && Privileges.Includes(_access, g, need.Privilege));
+        if (need.Describes)
+        {
+            // The handler filters the aliases of a whole database.
+            return (need.Privilege == "ListAliases" && target.Name is null) || MayDescribe(target);
+        }
+
+        return (need.Object == RpcNeed.User && target.Name == _user)
+            || _grants.Exists(g => IsInScope(g, need.Scope, target.Database) && Names(g, need, target) && Includes(g, need.Privilege));
     }
 
     public bool MayRead(AccessTarget target) => Permits(RpcTable.Needs["Query"], target) || Permits(RpcTable.Needs["Search"], target);
@@ -80,16 +85,13 @@ internal sealed class UserPermissions
         bool ManagesGrants(AccessTarget place) => Permits(RpcTable.Needs["OperatePrivilege"], new(place.Database));
     }
 
-    private bool HasGrantOn(AccessTarget target) => _grants.Exists(g => IsIn(g, target.Database) && !IsInitial(g)
-        && (g.ObjectName == Privileges.All || g.ObjectName == target.Name
-            || (Find(target) is { } collection && Find(target with { Name = g.ObjectName })?.Id == collection.Id))
-        && Privileges.Levels.Any(p => p.Value != PrivilegeLevel.Cluster && Privileges.Includes(_access, g, p.Key)));
+    private bool Includes(GrantRecord grant, string privilege) => Privileges.Includes(_access, grant, privilege);
+
+    private bool Covers(GrantRecord grant, AccessTarget target) => grant.ObjectName == Privileges.All || grant.ObjectName == target.Name
+        || (Find(target) is { } collection && Find(target with { Name = grant.ObjectName })?.Id == collection.Id);
 
     private CollectionRecord? Find(AccessTarget target) =>
         target is { Database: { } database, Name: { } name } ? Snapshot.FindCollection(database, name) : null;
-
-    private static bool IsInitial(GrantRecord grant) =>
-        grant.Role == AccessRecord.PublicRole && PublicGrants.Contains(grant with { Grantor = AccessRecord.Root });
 
     private static bool IsIn(GrantRecord grant, string? database) => grant.Database == Privileges.All || grant.Database == database;
 

@@ -71,7 +71,8 @@ internal sealed class AliasHandler(Catalog catalog, SchemaValidator validator)
         };
     }
 
-    public async ValueTask<ListAliasesResponse> ListAsync(string database, ListAliasesRequest request, CancellationToken ct)
+    public async ValueTask<ListAliasesResponse> ListAsync(
+        string database, ListAliasesRequest request, Func<string, bool> mayDescribe, CancellationToken ct)
     {
         var snapshot = await catalog.FreshAsync(ct);
         var answer = new ListAliasesResponse { Status = StatusMapper.Success(), DbName = database };
@@ -84,8 +85,8 @@ internal sealed class AliasHandler(Catalog catalog, SchemaValidator validator)
         else
         {
             Catalog.RequireDatabase(snapshot, database);
-            answer.Aliases.AddRange(
-                snapshot.Aliases.Values.Where(a => a.Database == database).Select(a => a.Alias).Order(StringComparer.Ordinal));
+            var aliases = snapshot.Aliases.Values.Where(a => a.Database == database).Select(a => a.Alias);
+            answer.Aliases.AddRange(aliases.Where(mayDescribe).Order(StringComparer.Ordinal));
         }
 
         return answer;

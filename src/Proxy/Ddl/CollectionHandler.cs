@@ -19,7 +19,8 @@ namespace MiniMilvus.Proxy.Ddl;
 internal sealed class CollectionHandler(
     Catalog catalog, SchemaValidator validator, AnalyzerRules analyzers, PropertyRules propertyRules, ProxyOptions options)
 {
-    public async ValueTask<Status> CreateAsync(string database, CreateCollectionRequest request, CancellationToken ct)
+    public async ValueTask<Status> CreateAsync(
+        string database, CreateCollectionRequest request, Func<string, bool> mayDescribe, CancellationToken ct)
     {
         var wire = Parse(request);
         var snapshot = await catalog.FreshAsync(ct);
@@ -61,7 +62,7 @@ internal sealed class CollectionHandler(
         propertyRules.Check(request.Properties.ToDictionary(), schema);
         var consistency = PropertyRules.Consistency(properties) ?? (ConsistencyLevel)request.ConsistencyLevel;
         Catalog.RequireDatabase(snapshot, database);
-        if (IsThereAlready(snapshot, database, schema, shards))
+        if (IsThereAlready(snapshot, database, schema, shards, mayDescribe))
         {
             return StatusMapper.Success();
         }
@@ -74,7 +75,7 @@ internal sealed class CollectionHandler(
         catch (MiniMilvusException e) when (e.Reason == ErrorReason.CollectionAlreadyExists)
         {
             // Somebody created it in between: the same schema is as good as ours.
-            if (!IsThereAlready(await catalog.FreshAsync(ct), database, schema, shards))
+            if (!IsThereAlready(await catalog.FreshAsync(ct), database, schema, shards, mayDescribe))
             {
                 throw;
             }
@@ -289,7 +290,8 @@ internal sealed class CollectionHandler(
         }
     }
 
-    private static bool IsThereAlready(CatalogSnapshot snapshot, string database, CoreSchema schema, int shards)
+    private static bool IsThereAlready(
+        CatalogSnapshot snapshot, string database, CoreSchema schema, int shards, Func<string, bool> mayDescribe)
     {
         if (Catalog.Find(snapshot, database, schema.Name) is not { } existing)
         {
@@ -305,9 +307,13 @@ internal sealed class CollectionHandler(
         var difference = existing.Channels.Length == shards
             ? SchemaComparison.Difference(existing.Schema, schema)
             : $"expected {existing.Channels.Length} shards, found {shards}";
-        return difference is null
-            ? true
-            : throw MiniMilvusException.Conflict(ErrorReason.CollectionAlreadyExists,
-                $"create duplicate collection with different parameters, collection: {schema.Name}: {difference}");
+        if (difference is null)
+        {
+            return true;
+        }
+
+        var detail = mayDescribe(schema.Name) ? difference : "choose another name";
+        throw MiniMilvusException.Conflict(ErrorReason.CollectionAlreadyExists,
+            $"create duplicate collection with different parameters, collection: {schema.Name}: {detail}");
     }
 }

@@ -47,7 +47,7 @@ internal sealed class DatabaseHandler(Catalog catalog, SchemaValidator validator
         return StatusMapper.Success();
     }
 
-    public async ValueTask<Status> DropAsync(DropDatabaseRequest request, CancellationToken ct)
+    public async ValueTask<Status> DropAsync(DropDatabaseRequest request, Func<CollectionRecord, bool> isVisible, CancellationToken ct)
     {
         if (request.DbName == Catalog.DefaultDatabase)
         {
@@ -62,8 +62,8 @@ internal sealed class DatabaseHandler(Catalog catalog, SchemaValidator validator
 
         if (Catalog.CollectionsOf(snapshot, request.DbName).FirstOrDefault() is { } collection)
         {
-            throw MiniMilvusException.Invalid(
-                $"database '{request.DbName}' not empty: it has the collection '{collection.Name}'; drop its collections first");
+            var found = isVisible(collection) ? $"the collection '{collection.Name}'" : "a collection";
+            throw MiniMilvusException.Invalid($"database '{request.DbName}' not empty: it has {found}; drop its collections first");
         }
 
         await catalog.ExecuteAsync(new DropDatabase(request.DbName), ct);

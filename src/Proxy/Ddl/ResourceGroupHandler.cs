@@ -53,7 +53,8 @@ internal sealed class ResourceGroupHandler(Catalog catalog, SchemaValidator vali
         ResourceGroups = { (await catalog.FreshAsync(ct)).ResourceGroups.All.Select(g => g.Name) },
     };
 
-    public async ValueTask<DescribeResourceGroupResponse> DescribeAsync(DescribeResourceGroupRequest request, CancellationToken ct)
+    public async ValueTask<DescribeResourceGroupResponse> DescribeAsync(
+        DescribeResourceGroupRequest request, Func<CollectionRecord, bool> isVisible, CancellationToken ct)
     {
         var snapshot = await catalog.FreshAsync(ct);
         var group = snapshot.ResourceGroups.Find(request.ResourceGroup) ?? throw MiniMilvusException.NotFound(
@@ -67,7 +68,7 @@ internal sealed class ResourceGroupHandler(Catalog catalog, SchemaValidator vali
             Config = Write(group),
             Nodes = { nodes.Select(n => new NodeInfo { NodeId = n.NodeId, Address = n.Address }) },
         };
-        foreach (var collection in snapshot.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created }))
+        foreach (var collection in snapshot.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created } && isVisible(c)))
         {
             Count(answer, snapshot, collection);
         }

@@ -78,7 +78,10 @@ public sealed partial class MilvusGrpcService
         AccessInterceptor.PermissionsOf(context)?.CanSee(database) ?? true;
 
     private static bool CanSee(ServerCallContext context, CollectionRecord collection) =>
-        AccessInterceptor.PermissionsOf(context)?.CanSee(collection) ?? true;
+        AccessInterceptor.PermissionsOf(context)?.CanSee(new AccessTarget(collection.Database, collection.Name)) ?? true;
+
+    private static Func<string, bool> MayDescribeIn(ServerCallContext context, string database) =>
+        name => AccessInterceptor.PermissionsOf(context)?.MayDescribe(new(database, name)) ?? true;
 
     /// <summary>Without logins everybody is root.</summary>
     private static string Caller(ServerCallContext context) =>

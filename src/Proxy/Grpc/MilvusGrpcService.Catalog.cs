@@ -16,7 +16,7 @@ public sealed partial class MilvusGrpcService
         RunStatus(context, ct => _handlers.Databases.AlterAsync(Database(context, request.DbName), request, ct));
 
     public override Task<WireStatus> DropDatabase(DropDatabaseRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.Databases.DropAsync(request, ct));
+        RunStatus(context, ct => _handlers.Databases.DropAsync(request, collection => CanSee(context, collection), ct));
 
     public override Task<ListDatabasesResponse> ListDatabases(ListDatabasesRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Databases.ListAsync(name => CanSee(context, name), ct),
@@ -27,7 +27,11 @@ public sealed partial class MilvusGrpcService
             status => new DescribeDatabaseResponse { Status = status });
 
     public override Task<WireStatus> CreateCollection(CreateCollectionRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.Collections.CreateAsync(Database(context, request.DbName), request, ct));
+        RunStatus(context, ct =>
+        {
+            var database = Database(context, request.DbName);
+            return _handlers.Collections.CreateAsync(database, request, MayDescribeIn(context, database), ct);
+        });
 
     public override Task<WireStatus> DropCollection(DropCollectionRequest request, ServerCallContext context) =>
         RunStatus(context, ct => _handlers.Collections.DropAsync(Database(context, request.DbName), request.CollectionName, ct));
@@ -38,7 +42,7 @@ public sealed partial class MilvusGrpcService
 
     public override Task<BoolResponse> HasCollection(HasCollectionRequest request, ServerCallContext context) =>
         Run(context, ct => Database(context, request.DbName) is var database
-            && AccessInterceptor.PermissionsOf(context)?.MayKnow(new(database, request.CollectionName)) != false
+            && AccessInterceptor.PermissionsOf(context)?.CanSee(new AccessTarget(database, request.CollectionName)) != false
                 ? _handlers.Collections.HasAsync(database, request, ct)
                 : ValueTask.FromResult(new BoolResponse { Status = StatusMapper.Success() }),
             status => new BoolResponse { Status = status });
@@ -139,8 +143,11 @@ public sealed partial class MilvusGrpcService
             status => new DescribeAliasResponse { Status = status });
 
     public override Task<ListAliasesResponse> ListAliases(ListAliasesRequest request, ServerCallContext context) =>
-        Run(context, ct => _handlers.Aliases.ListAsync(Database(context, request.DbName), request, ct),
-            status => new ListAliasesResponse { Status = status });
+        Run(context, ct =>
+        {
+            var database = Database(context, request.DbName);
+            return _handlers.Aliases.ListAsync(database, request, MayDescribeIn(context, database), ct);
+        }, status => new ListAliasesResponse { Status = status });
 
     public override Task<WireStatus> CreateIndex(CreateIndexRequest request, ServerCallContext context) =>
         RunStatus(context, ct => _handlers.Indexes.CreateAsync(Database(context, request.DbName), request, ct));

@@ -24,7 +24,7 @@ public sealed partial class MilvusGrpcService
 
     public override Task<DescribeResourceGroupResponse> DescribeResourceGroup(
         DescribeResourceGroupRequest request, ServerCallContext context) =>
-        Run(context, ct => _handlers.ResourceGroups.DescribeAsync(request, ct),
+        Run(context, ct => _handlers.ResourceGroups.DescribeAsync(request, collection => CanSee(context, collection), ct),
             status => new DescribeResourceGroupResponse { Status = status });
 
     public override Task<WireStatus> TransferReplica(TransferReplicaRequest request, ServerCallContext context) =>

@@ -68,7 +68,7 @@ public static class CatalogCodec
 
     public static CollectionRecord Collection(MetaEntry entry) => Decode(entry, CatalogJson.Default.CollectionRecord);
 
-    public static AccessRecord Access(MetaEntry entry) => Decode(entry, CatalogJson.Default.AccessRecord);
+    public static AccessRecord Access(MetaEntry entry) => InitialGrants.RemoveFrom(Decode(entry, CatalogJson.Default.AccessRecord));
 
     public static AliasRecord Alias(MetaEntry entry) => Decode(entry, CatalogJson.Default.AliasRecord);
 

@@ -94,11 +94,10 @@ public sealed class RecipeTests : IAsyncLifetime
     }
 
     [ToolFact("sh", "curl", "jq")]
-    public async Task Recipes_reset_a_password_and_revoke_the_grants_of_public()
+    public async Task Recipes_create_a_user_and_reset_its_password()
     {
-        await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[..3]);
+        await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[..2]);
 
-        Assert.Empty((await PostAsync("roles/describe", """{"roleName": "public"}""")).AsArray());
         await AssertStopsAsync($"MILVUS_TOKEN='shop-app:a long password'; {Export} books", "auth check");
         await AssertStopsAsync($"MILVUS_TOKEN='shop-app:another long password'; {Export} books", "permission deny");
     }

@@ -38,10 +38,10 @@ test('a reader reads what he was given, and nothing else', async () => {
   ok(await root.createRole({ roleName: 'reader' }), 'role');
   ok(await root.addUserToRole({ username: 'ann', roleName: 'reader' }), 'membership');
   const ann = await login('ann', 'ann reads');
-  await denied(search(ann, books), /DescribeCollection.*ann/); // The SDK first asks for the schema, which needs a grant in the database.
+  await denied(search(ann, books), /DescribeCollection.*ann/); // The SDK first asks for the schema, which needs a grant on the collection.
   ok(await root.grantPrivilegeV2({ role: 'reader', privilege: 'CollectionReadOnly', db_name: 'default', collection_name: books }), 'grant');
   assert.equal(ok(await search(ann, books), 'search').results.length, 1);
-  await denied(search(ann, secrets), /Search/);
+  await denied(search(ann, secrets), /DescribeCollection/);
   await denied(ann.insert({ collection_name: books, data: [{ id: 2, vector: [1, 0] }] }), /Insert/);
   await denied(ann.createUser({ username: 'eve', password: 'eve is new' }), /CreateCredential/);
   await denied(ann.dropCollection({ collection_name: books }), /DropCollection/);
