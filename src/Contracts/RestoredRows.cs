@@ -3,7 +3,10 @@ using MiniMilvus.Contracts.Wire.Milvus;
 
 namespace MiniMilvus.Contracts;
 
-/// <summary>Marks the inserts of a restore. They replace no rows, because a backup can have several rows of one key (S17).</summary>
+/// <summary>
+/// Marks the inserts of a restore. They replace no rows, because a backup can have several rows of one key (S17). They also need a
+/// privilege that removes rows.
+/// </summary>
 public static class RestoredRows
 {
     private const string Property = "minimilvus.restoring";

@@ -187,17 +187,40 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
                 : $"the privilege {need.Privilege}";
         }
 
-        var database = AccessTarget.DatabaseOf(request, current);
-        var wouldGain = request switch
+        return request is null ? null : MissingForEffect(permissions, request, AccessTarget.DatabaseOf(request, current));
+    }
+
+    /// <summary>What the user lacks for a request that can do more than the privilege of its RPC says.</summary>
+    private static string? MissingForEffect(UserPermissions permissions, IMessage request, string? database)
+    {
+        const string gained = "the same privileges on the collection that the user has on its new name";
+        var collection = new AccessTarget(database, AccessTarget.SourceOf(request) ?? AccessTarget.NameIn(request));
+        switch (request)
         {
-            CreateAliasRequest r => permissions.WouldGain(new(database, r.CollectionName), new(database, r.Alias)),
-            AlterAliasRequest r => permissions.WouldGain(new(database, r.CollectionName), new(database, r.Alias)),
-            RenameCollectionRequest r => permissions.WouldGain(new(database, r.OldName), AccessTarget.TargetOf(r, database))
-                || permissions.WouldGainReads(new(database, r.OldName), AccessTarget.TargetOf(r, database)),
-            RestoreSnapshotRequest r => permissions.WouldGainReads(new(database, r.CollectionName), AccessTarget.TargetOf(r, database)),
-            _ => false,
-        };
-        return wouldGain ? "the same privileges on the collection that the user has on its new name" : null;
+            // A time to live empties a collection, and other properties decide its retention and the isolation of its tenants.
+            case AlterCollectionRequest or AlterCollectionFieldRequest
+                or AddCollectionFunctionRequest or AlterCollectionFunctionRequest or DropCollectionFunctionRequest:
+                return permissions.MayEmpty(collection) ? null : "also the privilege Delete on the collection, or DropCollection";
+
+            // Such an insert adds a second row of a key, which hides the first.
+            case InsertRequest insert when RestoredRows.AreIn(insert):
+                return permissions.MayReplaceRows(collection) || permissions.MayEmpty(collection)
+                    ? null
+                    : "also the privilege Upsert, Delete or DropCollection, to restore rows";
+            case CreateAliasRequest alias:
+                return permissions.WouldGain(collection, new(database, alias.Alias)) ? gained : null;
+            case AlterAliasRequest alias:
+                return permissions.WouldGain(collection, new(database, alias.Alias)) ? gained : null;
+            case RenameCollectionRequest rename:
+                var target = AccessTarget.TargetOf(rename, database);
+                var wouldGain = permissions.WouldGain(collection, target) || permissions.WouldGainReads(collection, target)
+                    || (permissions.WouldManageGrants(collection, target) && !permissions.MayEmpty(collection));
+                return wouldGain ? gained : null;
+            case RestoreSnapshotRequest restore:
+                return permissions.WouldGainReads(collection, AccessTarget.TargetOf(restore, database)) ? gained : null;
+            default:
+                return null;
+        }
     }
 
     /// <summary>These RPCs report an unknown id as finished. The id of a collection that is hidden from the user becomes one.</summary>

@@ -4,7 +4,8 @@ namespace MiniMilvus.Proxy.Access;
 
 /// <summary>
 /// The privilege that each RPC requires, as in Milvus. An RPC that is not listed is for administrators only. A listed one requires a grant
-/// in the database that the request addresses, unless it is given a wider <see cref="GrantScope"/> below.
+/// in the database that the request addresses, unless it is given a wider <see cref="GrantScope"/> below. <see cref="AccessInterceptor"/>
+/// requires more of a request that could remove rows or widen the caller's access.
 /// </summary>
 internal static class RpcTable
 {

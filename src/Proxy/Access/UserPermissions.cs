@@ -59,6 +59,14 @@ internal sealed class UserPermissions
 
     public bool MayRead(AccessTarget target) => Permits(RpcTable.Needs["Query"], target) || Permits(RpcTable.Needs["Search"], target);
 
+    /// <summary>Whether the user may remove every row, by a delete or by a truncation.</summary>
+    public bool MayEmpty(AccessTarget target) =>
+        Permits(RpcTable.Needs["Delete"], target) || Permits(RpcTable.Needs["TruncateCollection"], target);
+
+    /// <summary>Whether an insert may replace the row of its key (S17).</summary>
+    public bool MayReplaceRows(AccessTarget target) =>
+        Permits(RpcTable.Needs["Upsert"], target) || Permits(RpcTable.Needs["Delete"], target);
+
     /// <inheritdoc cref="Access.ReadableSince"/>
     public Timestamp ReadableSince(CollectionRecord collection) =>
         AccessTimes.Find(_access, _access.Users.GetValueOrDefault(_user), _grants, collection, Snapshot);
@@ -67,22 +75,24 @@ internal sealed class UserPermissions
     public bool PermitsAnyOwner(RpcNeed need, AccessTarget name) =>
         new UserPermissions(_user, _access, CatalogSnapshot.Empty).Permits(need, name);
 
-    /// <summary>Whether a grant on the new name or alias of a collection would give the user a further privilege on it.</summary>
-    public bool WouldGain(AccessTarget collection, AccessTarget newName) => _grants
-        .Where(g => g.ObjectName == newName.Name && IsIn(g, newName.Database))
-        .Any(g => RpcTable.Needs.Values.Any(
-            need => need.IsOnCollection && Privileges.Includes(_access, g, need.Privilege) && !Permits(need, collection)));
-
-    /// <summary>
-    /// Whether the user could read rows in a fork or a moved collection that the user may not read in its source. A user who manages the
-    /// grants of a database can obtain any privilege there.
-    /// </summary>
-    public bool WouldGainReads(AccessTarget source, AccessTarget target)
+    /// <summary>Whether a new name, alias or database of a collection would give the user a further privilege on it.</summary>
+    public bool WouldGain(AccessTarget collection, AccessTarget newName)
     {
-        return new[] { RpcTable.Needs["Query"], RpcTable.Needs["Search"] }.Any(need => Permits(need, target) && !Permits(need, source))
-            || (ManagesGrants(target) && !ManagesGrants(source) && !Permits(RpcTable.Needs["Query"], source));
+        var byName = new UserPermissions(_user, _access, CatalogSnapshot.Empty);
+        return RpcTable.Needs.Values.Where(need => need.IsOnCollection || need.Privilege == "DropCollection")
+            .Any(need => byName.Permits(need, newName) && !Permits(need, collection));
+    }
 
-        bool ManagesGrants(AccessTarget place) => Permits(RpcTable.Needs["OperatePrivilege"], new(place.Database));
+    /// <summary>Whether the user could read rows in a fork or a moved collection that the user may not read in its source.</summary>
+    public bool WouldGainReads(AccessTarget source, AccessTarget target) =>
+        new[] { RpcTable.Needs["Query"], RpcTable.Needs["Search"] }.Any(need => Permits(need, target) && !Permits(need, source))
+        || (WouldManageGrants(source, target) && !Permits(RpcTable.Needs["Query"], source));
+
+    /// <summary>A user who manages the grants of a database can obtain any privilege there.</summary>
+    public bool WouldManageGrants(AccessTarget source, AccessTarget target)
+    {
+        var need = RpcTable.Needs["OperatePrivilege"];
+        return Permits(need, new(target.Database)) && !Permits(need, new(source.Database));
     }
 
     private bool Includes(GrantRecord grant, string privilege) => Privileges.Includes(_access, grant, privilege);

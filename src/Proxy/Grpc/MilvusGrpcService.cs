@@ -66,7 +66,11 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
     internal MilvusGrpcService(ProxyHandlers handlers) => _handlers = handlers;
 
     public override Task<MutationResult> Insert(InsertRequest request, ServerCallContext context) =>
-        RunWrite(context, request.DbName, request, _handlers.Inserting.InsertAsync);
+        RunWrite(context, request.DbName, request, (call, sent, ct) =>
+        {
+            var mayReplace = AccessInterceptor.PermissionsOf(context)?.MayReplaceRows(new(call.Database, sent.CollectionName)) ?? true;
+            return _handlers.Inserting.InsertAsync(call, sent, mayReplace, ct);
+        });
 
     public override Task<MutationResult> Upsert(UpsertRequest request, ServerCallContext context) =>
         RunWrite(context, request.DbName, request, _handlers.Inserting.UpsertAsync);

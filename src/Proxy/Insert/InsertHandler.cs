@@ -34,15 +34,16 @@ internal sealed class InsertHandler(
     ProxyMetrics metrics,
     IStationSink stations)
 {
-    public async ValueTask<MutationResult> InsertAsync(WriteCall call, InsertRequest request, CancellationToken ct)
+    /// <param name="mayReplace">Whether the caller may replace the row of an existing key.</param>
+    public async ValueTask<MutationResult> InsertAsync(WriteCall call, InsertRequest request, bool mayReplace, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
         return await WithCollectionAsync(call.Database, request.CollectionName, request.SchemaTimestamp,
-            c => call.ApplyAsync(c, keyed => InsertAsync(c, request, keyed, ct), ct), ct);
+            c => call.ApplyAsync(c, keyed => InsertAsync(c, request, mayReplace, keyed, ct), ct), ct);
     }
 
     private async ValueTask<MutationResult> InsertAsync(
-        CollectionRecord collection, InsertRequest request, KeyedRequest? keyed, CancellationToken ct)
+        CollectionRecord collection, InsertRequest request, bool mayReplace, KeyedRequest? keyed, CancellationToken ct)
     {
         Emit(Station.InsertHandler, collection, request.NumRows);
         var keyRule = AutoIdProperties.AllowsInsert(collection) || SuppliedKeys.AreIn(request) ? KeyRule.Either : KeyRule.BySchema;
@@ -58,7 +59,7 @@ internal sealed class InsertHandler(
             KeyColumns.RequireDistinct("insert", collection.Schema.PrimaryKey, keys);
             await locks.WaitAsync(collection.Id, keys, ct);
             await RequireUnambiguousAsync(collection, request.PartitionName, keys, ct);
-            writes = await guard.RequireOwnTenantAsync(collection, RowRouter.WithImpliedDeletes(writes), ct);
+            writes = await guard.RequireReplaceableAsync(collection, RowRouter.WithImpliedDeletes(writes), mayReplace, ct);
         }
 
         writes = keyed?.Attach(collection.Channels, writes, _ => result) ?? writes;

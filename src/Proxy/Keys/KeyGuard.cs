@@ -5,6 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
@@ -16,8 +17,8 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Proxy.Keys;
 
 /// <summary>
-/// Rejects a write whose key belongs to another partition or tenant (S17, decision 33). It first asks the owners of the logs, who often
-/// know that the keys are new, and reads rows only if they do not.
+/// Rejects a write whose key belongs to another partition or tenant, or to a row that the user may not replace (S17, decision 33). It first
+/// asks the owners of the logs, who often know that the keys are new, and reads rows only if they do not.
 /// </summary>
 internal sealed class KeyGuard(
     IStreamingClient streaming, CatalogView view, ReadTimestampResolver timestamps, KeyReader keyReader, RowRouter router,
@@ -68,23 +69,24 @@ internal sealed class KeyGuard(
     }
 
     /// <summary>
-    /// For an insert into a collection with a partition key. Returns the writes with a condition, so that another tenant cannot take a key
-    /// between this check and the append.
+    /// For an insert, which must not replace a row of another tenant. Returns the writes with a condition, so that no other write can take
+    /// a key between this check and the append.
     /// </summary>
-    public async ValueTask<ImmutableArray<ShardWrite>> RequireOwnTenantAsync(
-        CollectionRecord collection, ImmutableArray<ShardWrite> writes, CancellationToken ct)
+    /// <param name="mayReplace">If false, the insert must not replace any row.</param>
+    public async ValueTask<ImmutableArray<ShardWrite>> RequireReplaceableAsync(
+        CollectionRecord collection, ImmutableArray<ShardWrite> writes, bool mayReplace, CancellationToken ct)
     {
-        if (collection.Schema.PartitionKey is null)
+        if (mayReplace && collection.Schema.PartitionKey is null)
         {
             return writes;
         }
 
-        var since = await CheckTenantsAsync(collection, writes, ct);
+        var since = await CheckAsync(collection, writes, mayReplace, ct);
         return
         [
             .. writes.Select(write => write.IfUnchangedSince(since) with
             {
-                Recheck = token => CheckTenantsAsync(collection, [write], token),
+                Recheck = token => CheckAsync(collection, [write], mayReplace, token),
             }),
         ];
     }
@@ -107,20 +109,39 @@ internal sealed class KeyGuard(
             write.Channel, [.. write.Messages.Cast<DeleteBody>().Select(delete => delete with { IsImplied = true })], ct);
     }
 
-    /// <returns>A timestamp at which no other tenant had the keys, or zero if they were never inserted.</returns>
-    private async ValueTask<Timestamp> CheckTenantsAsync(
-        CollectionRecord collection, ImmutableArray<ShardWrite> writes, CancellationToken ct)
+    /// <returns>A timestamp at which the keys had no row that must stay, or zero if they were never inserted.</returns>
+    private async ValueTask<Timestamp> CheckAsync(
+        CollectionRecord collection, ImmutableArray<ShardWrite> writes, bool mayReplace, CancellationToken ct)
     {
-        var inserts = writes.SelectMany(write => write.Messages).OfType<InsertBody>().Select(insert => insert.Rows).ToList();
-        var keys = Columns.Concat([.. inserts.Select(rows => rows.PrimaryKeyColumn)]);
+        var inserts = writes.SelectMany(write => write.Messages).OfType<InsertBody>().ToList();
+        var keys = Columns.Concat([.. inserts.Select(insert => insert.Rows.PrimaryKeyColumn)]);
         if (await AreNewAsync(collection, keys, ct))
         {
             return Timestamp.Zero;
         }
 
-        var field = collection.Schema.PartitionKey!;
+        var partition = inserts[0].Partition;
+        var (stored, at) = collection.IsLoaded && !collection.Partitions.Any(p => p.Id == partition && p.IsReleased)
+            ? await ReadLoadedAsync(collection, partition, keys, ct)
+            : await ReadFilesAsync(collection, partition, keys, ct);
+        if (!mayReplace && stored is [var first, ..])
+        {
+            throw MiniMilvusException.Invalid($"insert: key {first.Key} already has a row, and replacing it needs the privilege Upsert or "
+                + $"Delete on collection '{collection.Name}'; choose another key, or ask for one of these privileges");
+        }
+
+        if (collection.Schema.PartitionKey is { } field)
+        {
+            RequireOwnTenant(field, inserts, stored);
+        }
+
+        return at;
+    }
+
+    private static void RequireOwnTenant(FieldSchema field, List<InsertBody> inserts, List<KeyedRow> stored)
+    {
         var tenants = new Dictionary<PrimaryKey, FilterValue>();
-        foreach (var rows in inserts)
+        foreach (var rows in inserts.Select(insert => insert.Rows))
         {
             for (var row = 0; row < rows.Count; row++)
             {
@@ -128,9 +149,6 @@ internal sealed class KeyGuard(
             }
         }
 
-        var (stored, at) = collection.IsLoaded
-            ? await ReadLoadedAsync(collection, tenants.Keys, ct)
-            : await ReadFilesAsync(collection, keys, ct);
         foreach (var (key, tenant) in stored)
         {
             if (!FilterValue.AreEqual(tenant, tenants[key]))
@@ -140,23 +158,29 @@ internal sealed class KeyGuard(
                     + "keys are unique across tenants, so choose another, or upsert to take that row over");
             }
         }
+    }
 
-        return at;
+    /// <summary>An insert's partition and its parts. They are found by name, because a truncation changes the ids.</summary>
+    private static IEnumerable<PartitionRecord> ReplacedIn(CollectionRecord latest, CollectionRecord known, PartitionId partition)
+    {
+        var name = known.Partitions.First(p => p.Id == partition).Name;
+        return KeyReader.WithHiddenParts(latest).Where(p => p.Name == name);
     }
 
     private async ValueTask<(List<KeyedRow> Rows, Timestamp At)> ReadLoadedAsync(
-        CollectionRecord collection, IEnumerable<PrimaryKey> keys, CancellationToken ct)
+        CollectionRecord collection, PartitionId partition, Column keys, CancellationToken ct)
     {
         // The timestamp comes first, so that the catalog knows every import that had written rows by then.
         var at = await timestamps.ResolveAsync(ConsistencyRequest.ForWrite, collection, ct);
         var latest = Catalog.Require(await view.RefreshAsync(ct), collection.Database, collection.Id);
+        var partitions = ReplacedIn(latest, collection, partition);
         var rows = await timestamps.ReadAsync(ConsistencyRequest.ForWrite, latest, at,
-            snapshot => keyReader.ReadAsync(latest, KeyReader.WithHiddenParts(latest), keys, filter: null, snapshot, ct), ct);
+            snapshot => keyReader.ReadAsync(latest, partitions, KeyColumns.KeysOf(keys), filter: null, snapshot, ct), ct);
         return (rows, at);
     }
 
     private async ValueTask<(List<KeyedRow> Rows, Timestamp At)> ReadFilesAsync(
-        CollectionRecord collection, Column keys, CancellationToken ct)
+        CollectionRecord collection, PartitionId partition, Column keys, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(options.ReadTimeout, time);
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
@@ -165,12 +189,13 @@ internal sealed class KeyGuard(
         {
             return await FlushedKeys.ReadAsync(files, streaming, view, collection, async flushed =>
             {
-                var segments = flushed.Segments.Where(segment => FlushedKeys.MayHave(segment, range)).ToList();
+                var partitions = ReplacedIn(flushed.Collection, collection, partition).Select(p => p.Id).ToHashSet();
+                var segments = flushed.Segments.Where(s => partitions.Contains(s.Partition) && FlushedKeys.MayHave(s, range)).ToList();
                 return segments.Sum(segment => segment.Rows) <= UnloadedRowsMax
                     ? (await flushed.FindAsync(segments, keys, bounded.Token), flushed.FlushedAt)
                     : throw MiniMilvusException.Invalid(ErrorReason.CollectionNotLoaded,
-                        $"collection not loaded[collection={collection.Name}]: an insert must check that no other tenant has its keys, "
-                        + $"and more than {UnloadedRowsMax} rows could have them; load the collection, or import the rows");
+                        $"collection not loaded[collection={collection.Name}]: this insert must check which rows it would replace, "
+                        + $"and more than {UnloadedRowsMax} rows could have its keys; load the collection, or import the rows");
             }, bounded.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
