@@ -23,6 +23,9 @@ internal sealed class ImportJob(
     IObjectStore objects, ProxyOptions options, TimeProvider time, Action<ImmutableArray<ImportFile>> progress,
     Func<ImmutableArray<ImportFile>, CancellationToken, ValueTask<ImportRecord>> keepAsync)
 {
+    /// <summary>The file's buffer, and two chunks, each as parsed and as routed.</summary>
+    private const long BufferBytes = 5 * IRowSource.ChunkBytes;
+
     private ImportRecord _import = import;
     private readonly ImportOptions _options = ImportOptions.Of(import.Options);
     private readonly Contracts.Wire.Schema.CollectionSchema _schema = SchemaOf(collection);
@@ -71,6 +74,7 @@ internal sealed class ImportJob(
     private async Task ReadAsync(int at, CancellationToken ct)
     {
         var (rows, writing) = (0L, Task.CompletedTask);
+        using var buffers = place.Memory.Charge(BufferBytes);
         try
         {
             var listed = ImportHandler.SkippedColumnsOf(Files.Take(at));
@@ -130,7 +134,7 @@ internal sealed class ImportJob(
         }
 
         async ValueTask<string?> CheckAsync(FlushedKeys flushed) =>
-            hasOwnKeys ? await new ImportedKeys(_import, flushed).FindConflictAsync(ct) : null;
+            hasOwnKeys ? await new ImportedKeys(_import, flushed, place.Memory).FindConflictAsync(ct) : null;
     }
 
     /// <summary>Where the collection accepts keys in place of generated ones, the key is an optional column like any other.</summary>

@@ -1,3 +1,4 @@
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Imports;
 
@@ -7,4 +8,8 @@ namespace MiniMilvus.Proxy.Import;
 /// <param name="Files">The files that it may read.</param>
 /// <param name="Pool">Reads Parquet files, which blocks.</param>
 /// <param name="IsAlone">No other proxy runs: what is under way when it starts is its own from before, and is taken up at once.</param>
-public sealed record ImportPlace(IImportFiles Files, IComputePool Pool, bool IsAlone);
+public sealed record ImportPlace(IImportFiles Files, IComputePool Pool, bool IsAlone)
+{
+    /// <summary>Counts the buffers of running imports.</summary>
+    public MemoryBudget Memory { get; init; } = MemoryBudget.Unbounded;
+}

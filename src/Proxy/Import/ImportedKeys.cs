@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Proxy.Keys;
 
@@ -8,10 +9,13 @@ namespace MiniMilvus.Proxy.Import;
 /// Checks that publishing an import gives no key a second row (S17). Writes need not pause for this: one that follows an imported row
 /// replaces it, and one that precedes it is in the flushed files.
 /// </summary>
-internal sealed class ImportedKeys(ImportRecord import, FlushedKeys flushed)
+internal sealed class ImportedKeys(ImportRecord import, FlushedKeys flushed, MemoryBudget memory)
 {
-    /// <summary>The hashes of this many keys take 80 MB. A shard with more is checked in several passes.</summary>
-    private const long PassRowsMax = 4_000_000;
+    /// <summary>The size of a key's hash in a set.</summary>
+    private const int HashBytes = 20;
+
+    /// <summary>A shard with more keys is checked in several passes. One pass takes up to 80 MB, or a 16th of the memory.</summary>
+    private long PassRowsMax => Math.Clamp(memory.BytesMax / 16 / HashBytes, 100_000, 4_000_000);
 
     /// <returns>What is wrong with the first key that has another row, or null.</returns>
     public async ValueTask<string?> FindConflictAsync(CancellationToken ct)
@@ -39,7 +43,9 @@ internal sealed class ImportedKeys(ImportRecord import, FlushedKeys flushed)
     private async ValueTask<string?> FindConflictAsync(
         List<SegmentRecord> imported, List<SegmentRecord> others, int pass, int passes, CancellationToken ct)
     {
-        var hashes = new HashSet<ulong>((int)(imported.Sum(s => s.Rows) / passes));
+        var rows = (int)(imported.Sum(s => s.Rows) / passes);
+        using var reservation = memory.Charge((long)rows * HashBytes);
+        var hashes = new HashSet<ulong>(rows);
         foreach (var (index, segment) in imported.Concat(others).Index())
         {
             var isImported = index < imported.Count;
