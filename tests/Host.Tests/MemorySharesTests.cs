@@ -25,6 +25,7 @@ public sealed class MemorySharesTests
         Assert.True(query.GrowingBytesMax + data.BufferBytesMax + fitted.StreamingNode.TailBufferBytes + query.ResultBytesMax <= whole);
         Assert.True(data.BufferBytesMax >= fitted.StreamingNode.SegmentBytesMax, "a segment must fit into the buffers");
         Assert.True(data.SealPressureBytes < data.BufferBytesMax, "seals must be asked for before the buffers are full");
+        Assert.True(fitted.Coordinator.CollectionsMax * 11_000L <= whole / 2, "the catalog must fit too");
     }
 
     [Theory, InlineData(16), InlineData(64), InlineData(128), InlineData(768)]

@@ -18,6 +18,10 @@ internal static class MemoryShares
     private const long BytesMin = 1 << 20;
     private const long ProcessBytesMin = 224L << 20;
     private const long RowsMin = 10_000;
+    private const long CollectionsMin = 4096;
+
+    /// <summary>A collection's records take about 11 KB, so the catalog gets up to a third of the memory.</summary>
+    private const long BytesPerCollection = 32 << 10;
 
     /// <summary>
     /// What a row takes at least while its graph is built, be its vector ever so short. So a segment of short rows is bounded by their
@@ -49,8 +53,11 @@ internal static class MemoryShares
         var segment = Fit(options, options.StreamingNode.SegmentBytesMax, s_usual.StreamingNode.SegmentBytesMax, bytesMax / 12);
         var rows = bytesMax / 6 / GraphBytesPerRow;
         var tail = bytesMax / (options.Roles.HasFlag(Roles.All) ? 32 : 64); // Per log, and a node of a cluster may own 16.
+        var collections = Fit(
+            options, options.Coordinator.CollectionsMax, s_usual.Coordinator.CollectionsMax, bytesMax / BytesPerCollection, CollectionsMin);
         return options with
         {
+            Coordinator = options.Coordinator with { CollectionsMax = (int)collections },
             StreamingNode = options.StreamingNode with
             {
                 SegmentBytesMax = segment,
