@@ -5,6 +5,7 @@ using Grpc.Net.Client;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
@@ -113,22 +114,29 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             builder.WebHost.ConfigureKestrel(OwnerOnlyPorts.Use);
         }
 
+        var memoryBytes = MemoryShares.BytesMax(options, ProcessMemory.AvailableBytes);
+        var room = new MessageRoom(memoryBytes, TimeProvider.System)
+        {
+            RequestBytesMax = (int)Math.Min(TransportLimits.RequestBytesMax, ProcessMemory.AvailableBytes / 3),
+        };
+        if (options.Has(Roles.Proxy))
+        {
+            builder.Services.Configure<SocketTransportOptions>(socket => socket.MaxReadBufferSize = StreamLimits.ConnectionBufferBytes);
+        }
+
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Listen(address, options.GrpcPort, api.Use);
             kestrel.Listen(address, options.HttpPort, l => l.Protocols = HttpProtocols.Http1);
             ports.Listen(kestrel);
             api.ListenToHttp1(kestrel);
-            StreamLimits.Set(kestrel.Limits, servesClients: options.Has(Roles.Proxy));
+            StreamLimits.Set(kestrel.Limits, servesClients: options.Has(Roles.Proxy), memoryBytes, room);
         });
-        var memoryBytes = MemoryShares.BytesMax(options, ProcessMemory.AvailableBytes);
         options = MemoryShares.Fit(options, memoryBytes);
-        var messages = new MessageWaiting(memoryBytes / 3);
-        messages.AddServices(builder.Services);
         var process = new ProcessMemory(ProcessMemory.Measure, TimeProvider.System);
         var processBytes = MemoryShares.ProcessBytesMax(options, ProcessMemory.AvailableBytes);
         MemoryBudget? budget = null;
-        budget = new MemoryBudget(processBytes, () => process.UsedBytes(budget!.ReservedBytes)) { Messages = messages.Room };
+        budget = new MemoryBudget(processBytes, () => process.UsedBytes(budget!.ReservedBytes)) { Messages = room };
         var roles = new RoleHost(options, Platform.Real, own.IsLoopback, budget, builder.AddTelemetry(hooks.ExportsTelemetry), roleTls)
         {
             Hooks = hooks with
@@ -140,6 +148,9 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         var grpc = builder.Services.AddGrpc(g =>
             (g.MaxReceiveMessageSize, g.MaxSendMessageSize) = (TransportLimits.RequestBytesMax, TransportLimits.ResponseBytesMax));
         builder.Services.RemoveAll(typeof(IServiceMethodProvider<>)).AddTransient(typeof(IServiceMethodProvider<>), typeof(GrpcMethods<>));
+        grpc.AddServiceOptions<MilvusGrpcService>(o => o.MaxReceiveMessageSize = room.RequestBytesMax); // Also once decompressed.
+        grpc.AddServiceOptions<SubscriptionGrpcService>(o => o.MaxReceiveMessageSize = room.RequestBytesMax);
+        DiscoveryServices.LimitRequests(grpc);
         if (options.Security.AuthorizationEnabled)
         {
             grpc.AddServiceOptions<MilvusGrpcService>(o => o.Interceptors.Add<AccessInterceptor>());
@@ -169,7 +180,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             }
 
             app.Use(app.Services.GetRequiredService<RoleStreams>().InvokeAsync);
-            app.Use(messages.InvokeAsync);
+            app.Use(new MessageWaiting(room).InvokeAsync);
             app.Use(GrpcFailures.InvokeAsync);
             DiscoveryServices.Map(app);
             RoleEndpoints.Map(app, options);

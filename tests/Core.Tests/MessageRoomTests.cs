@@ -1,97 +1,177 @@
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Core.Tests;
 
-public sealed class MessageRoomTests : IDisposable
+public sealed class MessageRoomTests
 {
-    private const long Large = 10 << 20;
+    private const long MiB = 1 << 20;
 
-    private MessageRoom.Share? _call;
+    private readonly ManualTime _time = new();
+    private readonly List<CallMemory> _disconnected = [];
 
-    public void Dispose() => _call?.Dispose();
+    /// <summary>Has 60 MiB for messages, which is 20 MiB with their copies, and 32 MiB in each other quota.</summary>
+    private readonly MessageRoom _room;
+
+    public MessageRoomTests() => _room = new MessageRoom(180 * MiB, _time);
 
     [Fact]
     public async Task Large_messages_wait_in_turn_until_there_is_room_with_their_copies()
     {
-        var room = new MessageRoom(bytesMax: 6 * Large, () => _call);
-        var (first, second, third) = (Enter(room, Large), Enter(room, Large), Enter(room, Large));
-        Assert.True(first.Entered.IsCompletedSuccessfully && second.Entered.IsCompletedSuccessfully);
-        Assert.False(third.Entered.IsCompleted);
-        var fourth = Enter(room, Large / 2);
-        first.Share.Dispose();
-        await third.Entered;
-        Assert.False(fourth.Entered.IsCompleted);
-        second.Share.Dispose();
-        await fourth.Entered;
+        var (first, second, third) = (Reserve(10 * MiB), Reserve(10 * MiB), Reserve(10 * MiB));
+        Assert.True(first.Reserved.IsCompletedSuccessfully && second.Reserved.IsCompletedSuccessfully);
+        Assert.False(third.Reserved.IsCompleted);
+        var fourth = Reserve(5 * MiB);
+        first.Call.Dispose();
+        await third.Reserved;
+        Assert.False(fourth.Reserved.IsCompleted);
+        second.Call.Dispose();
+        await fourth.Reserved;
     }
 
     [Fact]
-    public async Task A_message_that_is_larger_than_all_the_room_goes_alone()
+    public async Task Message_larger_than_the_quota_runs_alone_and_never_waits_for_itself()
     {
-        var room = new MessageRoom(bytesMax: Large, () => _call);
-        var (first, second) = (Enter(room, 2 * Large), Enter(room, 2 * Large));
-        Assert.True(first.Entered.IsCompletedSuccessfully);
-        Assert.False(second.Entered.IsCompleted);
-        first.Share.Dispose();
-        await second.Entered;
+        var (first, second) = (Reserve(50 * MiB), Reserve(50 * MiB));
+        Assert.True(first.Reserved.IsCompletedSuccessfully);
+        Assert.True(first.Call.ReserveMessageAsync(50 * MiB, default).AsTask().IsCompletedSuccessfully);
+        Assert.False(second.Reserved.IsCompleted);
+        first.Call.Dispose();
+        await second.Reserved;
     }
 
     [Fact]
-    public async Task A_call_that_holds_room_never_waits_for_itself()
+    public async Task Calls_that_hold_memory_and_need_more_neither_exceed_the_quota_nor_wait_for_each_other()
     {
-        var room = new MessageRoom(bytesMax: 3 * Large, () => _call);
-        var (first, other) = (Enter(room, Large), Enter(room, Large));
-        Assert.False(other.Entered.IsCompleted);
-        _call = first.Share;
-        await room.EnterAsync(Large, CancellationToken.None);
-        first.Share.Dispose();
-        await other.Entered;
+        var (first, second) = (Reserve(5 * MiB).Call, Reserve(5 * MiB).Call);
+        var firstResult = first.ReserveMessageAsync(12 * MiB, default).AsTask();
+        var secondResult = second.ReserveMessageAsync(12 * MiB, default).AsTask();
+        Assert.False(firstResult.IsCompleted);
+        await secondResult;
+        second.Dispose();
+        await firstResult;
+
+        Assert.Equal(51 * MiB, _room.Messages.Peak);
+        first.Dispose();
+        Assert.Equal(0, _room.ReservedBytes);
     }
 
     [Fact]
-    public async Task A_call_that_gives_up_makes_way_for_those_behind_it()
+    public async Task Call_that_gives_up_makes_way_for_those_behind_it()
     {
-        var room = new MessageRoom(bytesMax: 6 * Large, () => _call);
-        var first = Enter(room, Large);
+        Reserve(10 * MiB);
         using var patience = new CancellationTokenSource();
-        var tooLarge = Enter(room, 3 * Large, patience.Token);
-        var behind = Enter(room, Large);
-        Assert.False(behind.Entered.IsCompleted);
+        var tooLarge = Begin().ReserveMessageAsync(30 * MiB, patience.Token).AsTask();
+        var behind = Reserve(10 * MiB);
+        Assert.False(behind.Reserved.IsCompleted);
         await patience.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => tooLarge.Entered);
-        await behind.Entered;
-        first.Share.Dispose();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => tooLarge);
+        await behind.Reserved;
     }
 
     [Fact]
-    public void Small_messages_and_those_of_no_call_need_no_room()
+    public async Task Wait_continues_while_other_calls_finish_and_otherwise_ends_with_the_retriable_error()
     {
-        var room = new MessageRoom(bytesMax: 1, () => _call);
-        Assert.True(Enter(room, 2 * Large).Entered.IsCompletedSuccessfully);
-        Assert.True(Enter(room, MessageRoom.SmallBytes).Entered.IsCompletedSuccessfully);
-        _call = null;
-        var outside = room.EnterAsync(Large, CancellationToken.None).AsTask();
-        Assert.True(outside.IsCompletedSuccessfully);
+        Reserve(10 * MiB);
+        var finishing = Reserve(10 * MiB);
+        var waiting = Reserve(15 * MiB);
+        finishing.Call.Dispose();
+        _time.Advance(MessageRoom.WaitMax);
+        await _time.ArmedAsync(MessageRoom.WaitMax);
+        Assert.True(_room.Messages.IsWaitedFor);
+
+        _time.Advance(MessageRoom.WaitMax);
+        await AssertRejectedAsync(waiting.Reserved);
     }
 
     [Fact]
-    public async Task Messages_of_one_call_are_admitted_together_and_a_call_that_ended_holds_nothing()
+    public async Task Call_is_rejected_at_once_if_the_waiting_calls_hold_too_much()
     {
-        var room = new MessageRoom(bytesMax: 3 * Large, () => _call);
-        var budget = new MemoryBudget(1, () => 0) { Messages = room };
-        var (first, ended, waiting) = (Enter(room, Large), Enter(room, Large), Enter(room, Large));
-        var again = room.EnterAsync(Large, CancellationToken.None).AsTask();
-        ended.Share.Dispose();
-        first.Share.Dispose();
-        await Task.WhenAll(ended.Entered, waiting.Entered, again).WaitAsync(TimeSpan.FromMinutes(1));
-        Assert.Equal(6 * Large, budget.ReservedBytes);
-        room.Leave();
-        Assert.Equal(0, budget.ReservedBytes);
+        Reserve(20 * MiB);
+        var waiting = Begin().ReserveMessageAsync(20 * MiB, presentBytes: 20 * MiB, default).AsTask();
+        await AssertRejectedAsync(Begin().ReserveMessageAsync(20 * MiB, presentBytes: 20 * MiB, default).AsTask());
+        Assert.False(waiting.IsCompleted);
     }
 
-    private (MessageRoom.Share Share, Task Entered) Enter(MessageRoom room, long bytes, CancellationToken ct = default)
+    [Fact]
+    public void Small_messages_are_counted_but_do_not_wait_behind_large_ones()
     {
-        _call = new MessageRoom.Share(room);
-        return (_call, room.EnterAsync(bytes, ct).AsTask());
+        Reserve(20 * MiB);
+        Reserve(20 * MiB);
+        var before = _room.ReservedBytes;
+        Assert.True(Reserve(MessageRoom.SmallBytes).Reserved.IsCompletedSuccessfully);
+        Assert.Equal(before + CallMemory.OverheadBytes + (3 * MessageRoom.SmallBytes), _room.ReservedBytes);
+    }
+
+    [Fact]
+    public async Task Response_without_a_reservation_is_counted_until_it_is_sent_and_keeps_new_calls_out_if_it_does_not_fit()
+    {
+        Reserve(20 * MiB);
+        var sent = new TaskCompletionSource();
+        var sending = Begin().SendAsync(sent.Task, 20 * MiB);
+        Assert.True(Assert.Throws<MiniMilvusException>(_room.RequireRoomForCall).IsRetriable);
+        sent.SetResult();
+        await sending;
+        _room.RequireRoomForCall();
+    }
+
+    [Fact]
+    public void Stalled_client_is_disconnected_only_when_its_memory_is_needed()
+    {
+        var never = new TaskCompletionSource().Task;
+        var (stalled, slow) = (Reserve(MiB).Call, Reserve(15 * MiB).Call);
+        _ = stalled.SendAsync(never, MiB);
+        _ = slow.SendAsync(never, 15 * MiB);
+        Begin();
+        _ = _room.BeginStream().SendAsync(never, MiB);
+        _time.Advance(TimeSpan.FromSeconds(15));
+        Reserve(MiB);
+        Assert.Empty(_disconnected);
+
+        Reserve(10 * MiB);
+        Assert.Equal([stalled], _disconnected);
+    }
+
+    [Fact]
+    public async Task Stream_releases_each_page_and_counts_it_once()
+    {
+        Begin();
+        var stream = _room.BeginStream();
+        Assert.True(stream.TryAdd(MiB));
+        await stream.ReserveInAdvanceAsync(2 * MiB, default);
+        await _room.Current.ReserveMessageAsync(2 * MiB, default);
+        Assert.Equal((7 * MiB, 0), (_room.Streams.Used, _room.Messages.Used));
+        stream.ReleaseMessages();
+        Assert.Equal(MiB, _room.Streams.Used);
+    }
+
+    [Fact]
+    public async Task Call_that_has_ended_reserves_nothing()
+    {
+        var (first, ended) = (Reserve(20 * MiB), Reserve(20 * MiB));
+        ended.Call.Dispose();
+        first.Call.Dispose();
+        await ended.Reserved;
+        await ended.Call.ReserveMessageAsync(MiB, default);
+        Assert.Equal(0, _room.ReservedBytes);
+    }
+
+    private static async Task AssertRejectedAsync(Task reserving)
+    {
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => reserving);
+        Assert.Equal((true, ErrorReason.RateLimited), (error.IsRetriable, error.Reason));
+    }
+
+    private CallMemory Begin()
+    {
+        CallMemory call = null!;
+        call = _room.BeginCall(() => _disconnected.Add(call));
+        return call;
+    }
+
+    private (CallMemory Call, Task Reserved) Reserve(long bytes)
+    {
+        var call = Begin();
+        return (call, call.ReserveMessageAsync(bytes, default).AsTask());
     }
 }

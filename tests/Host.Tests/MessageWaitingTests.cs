@@ -2,68 +2,93 @@ using System.Buffers.Binary;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Host.Http;
 
 namespace MiniMilvus.Host.Tests;
 
-/// <summary>Which messages wait until others have made room.</summary>
+/// <summary>Which requests wait while one call holds all the memory for messages, and how they are rejected.</summary>
 public sealed class MessageWaitingTests
 {
     private const int MiB = 1 << 20;
-    private readonly MessageWaiting _waiting = new(bytesMax: 1);
 
-    [Fact]
-    public async Task A_large_message_waits_for_the_one_before_it()
+    private readonly ManualTime _time = new();
+    private readonly TaskCompletionSource _firstAnswered = new();
+    private readonly MessageWaiting _waiting;
+    private int _served;
+
+    public MessageWaitingTests()
     {
-        await _waiting.InvokeAsync(CallWith(200 * MiB), _ => Task.CompletedTask);
-        using var gone = new CancellationTokenSource();
-        var second = CallWith(200 * MiB);
-        second.RequestAborted = gone.Token;
-        var waiting = _waiting.InvokeAsync(second, _ => throw new InvalidOperationException("read"));
-        Assert.False(waiting.IsCompleted);
-        await gone.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+        _waiting = new MessageWaiting(new MessageRoom(memoryBytes: 3, _time));
+        _ = _waiting.InvokeAsync(CallWith(200 * MiB), _ => _firstAnswered.Task);
     }
 
     [Fact]
-    public async Task One_that_is_larger_than_any_may_be_is_refused_without_waiting()
+    public async Task Large_request_waits_for_the_one_before_it()
     {
-        await _waiting.InvokeAsync(CallWith(200 * MiB), _ => Task.CompletedTask);
-        var reached = new TaskCompletionSource();
-        var call = _waiting.InvokeAsync(CallWith(257 * MiB), _ =>
-        {
-            reached.SetResult();
-            return Task.CompletedTask;
-        });
-        await call.WaitAsync(TimeSpan.FromSeconds(30));
-        Assert.True(reached.Task.IsCompleted);
+        var second = _waiting.InvokeAsync(CallWith(200 * MiB), ServeAsync);
+        Assert.Equal(0, _served);
+        _firstAnswered.SetResult();
+        await second;
+        Assert.Equal(1, _served);
     }
 
-    [Theory, InlineData(MethodType.Unary, false), InlineData(MethodType.DuplexStreaming, true)]
-    public async Task The_first_message_of_a_stream_takes_no_room_for_as_long_as_the_stream_is_open(MethodType type, bool isFree)
+    [Fact]
+    public async Task Request_that_waits_in_vain_gets_the_retriable_status_in_its_response()
     {
-        var call = CallWith(200 * MiB);
-        var bytes = Marshallers.Create(static (byte[] b) => b, static b => b);
-        var method = new Method<byte[], byte[]>(type, "Streaming", "Produce", bytes, bytes);
-        call.SetEndpoint(new Endpoint(null, new EndpointMetadataCollection(new GrpcMethodMetadata(typeof(object), method)), "Produce"));
-        await _waiting.InvokeAsync(call, _ => Task.CompletedTask);
-        using var gone = new CancellationTokenSource();
-        var next = CallWith(200 * MiB);
-        next.RequestAborted = gone.Token;
-        var waiting = _waiting.InvokeAsync(next, _ => Task.CompletedTask);
-        Assert.Equal(isFree, waiting.IsCompletedSuccessfully);
-        await gone.CancelAsync();
-        await waiting.ContinueWith(static _ => { }, TaskScheduler.Default);
+        var call = CallWith(MiB);
+        var second = _waiting.InvokeAsync(call, ServeAsync);
+        _time.Advance(MessageRoom.WaitMax);
+        await second;
+
+        await call.Response.BodyWriter.FlushAsync();
+        var status = MutationResult.Parser.ParseFrom(((MemoryStream)call.Response.Body).ToArray().AsSpan(5)).Status;
+        Assert.Equal((8, true, 0), (status.Code, status.Retriable, _served));
     }
 
-    /// <summary>A call whose message has only said how long it is.</summary>
-    private static DefaultHttpContext CallWith(int bytes)
+    [Theory]
+    [InlineData(1000, MethodType.Unary, false)]
+    [InlineData(257 * MiB, MethodType.Unary, false)] // The library rejects it.
+    [InlineData(MiB, MethodType.Unary, true)]
+    [InlineData(200 * MiB, MethodType.DuplexStreaming, true)]
+    public void Small_and_oversized_requests_and_most_calls_of_roles_do_not_wait(int bytes, MethodType type, bool isFromRole)
+    {
+        _ = _waiting.InvokeAsync(CallWith(bytes, type, isFromRole), ServeAsync);
+        Assert.Equal(1, _served);
+    }
+
+    /// <summary>An insert whose message has only said how long it is.</summary>
+    private static DefaultHttpContext CallWith(int bytes, MethodType type = MethodType.Unary, bool isFromRole = false)
     {
         var prefix = new byte[5];
         BinaryPrimitives.WriteInt32BigEndian(prefix.AsSpan(1), bytes);
         var context = new DefaultHttpContext();
-        (context.Request.ContentType, context.Request.Body) = ("application/grpc", new MemoryStream(prefix));
-        new HttpContextAccessor().HttpContext = context;
+        context.Request.Body = new MemoryStream(prefix);
+        context.Response.Body = new MemoryStream();
+        context.Features.Set<IHttpResponseTrailersFeature>(new ResponseTrailers());
+
+        var marshaller = Marshallers.Create(static (byte[] b) => b, static b => b);
+        var method = new Method<byte[], byte[]>(type, DiscoveryServices.MilvusServiceName, "Insert", marshaller, marshaller);
+        List<object> metadata = [new GrpcMethodMetadata(typeof(object), method)];
+        if (isFromRole)
+        {
+            metadata.Add(RoleService.Mark);
+        }
+
+        context.SetEndpoint(new Endpoint(null, new EndpointMetadataCollection(metadata), "Insert"));
         return context;
+    }
+
+    private Task ServeAsync(HttpContext context)
+    {
+        _served++;
+        return Task.CompletedTask;
+    }
+
+    private sealed class ResponseTrailers : IHttpResponseTrailersFeature
+    {
+        public IHeaderDictionary Trailers { get; set; } = new HeaderDictionary();
     }
 }

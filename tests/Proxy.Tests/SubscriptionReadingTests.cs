@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
@@ -89,6 +90,25 @@ public sealed class SubscriptionReadingTests : IAsyncLifetime
         Assert.Equal(ticks, taken.Concat(await TakeAsync(merge, 150)));
     }
 
+    [Fact]
+    public async Task Subscriber_without_memory_leaves_the_tail_and_later_misses_nothing() // (Q21)
+    {
+        var room = new MessageRoom(memoryBytes: 0, _time);
+        using var call = room.BeginCall(static () => { });
+        using var memory = room.BeginStream();
+        var merge = await StartAsync(memory);
+        var others = room.Streams.Charge(room.Streams.BytesMax);
+        var ticks = Enumerable.Range(0, 200).Select(_ => _logs.Append(s_a, s_own)).ToList();
+        await UntilAsync(() => room.Streams.IsWaitedFor);
+        Assert.Null(merge.Peek().Next);
+
+        others.Dispose();
+        Assert.Equal(ticks[..190], await TakeAsync(merge, 190));
+        _merges.Remove(merge);
+        await merge.DisposeAsync();
+        Assert.Equal(0, room.Streams.Used);
+    }
+
     private static async Task UntilAsync(Func<bool> condition)
     {
         using var limit = new CancellationTokenSource(s_patience);
@@ -118,11 +138,12 @@ public sealed class SubscriptionReadingTests : IAsyncLifetime
         return ticks;
     }
 
-    private async Task<LogMerge> StartAsync()
+    private async Task<LogMerge> StartAsync(CallMemory? memory = null)
     {
         ImmutableArray<LogPosition> positions =
             [await _lease.Tails[0].PositionAsync(default), await _lease.Tails[1].PositionAsync(default)];
-        _merges.Add(new LogMerge(_lease.Tails, _logs, s_own, _logs.Next(), positions, new() { SubscriberBufferBytes = 2000 }, _time));
+        var options = new ProxyOptions { SubscriberBufferBytes = 2000 };
+        _merges.Add(new LogMerge(_lease.Tails, _logs, s_own, _logs.Next(), positions, memory ?? CallMemory.None, options, _time));
         return _merges[^1];
     }
 

@@ -45,7 +45,7 @@ public sealed class MemoryBudget
     /// <summary>For the keys that the owners of logs remember. It is only a cache, so a full quota delays no write.</summary>
     internal MemoryQuota InsertedKeys { get; }
 
-    /// <summary>Where large messages wait until there is memory for them.</summary>
+    /// <summary>The memory for the requests, responses and streams of clients.</summary>
     public MessageRoom Messages { get; init; } = MessageRoom.Unbounded;
 
     /// <summary>Never called. Kept for programs written against earlier releases.</summary>

@@ -15,4 +15,9 @@ public interface ILogReader
     /// Throws NotFound when <paramref name="from"/> is truncated, Corrupted when the log does not verify.
     /// </summary>
     IAsyncEnumerable<LogEvent> ReadAsync(PChannel channel, LogPosition from, CancellationToken ct);
+
+    /// <summary>The same, for a caller that reserves the memory in which a transaction waits for its commit.</summary>
+    /// <param name="reserve">Receives the size of the open transaction whenever it has grown. The read waits for it.</param>
+    IAsyncEnumerable<LogEvent> ReadAsync(PChannel channel, LogPosition from, Func<long, ValueTask>? reserve, CancellationToken ct) =>
+        ReadAsync(channel, from, ct);
 }

@@ -137,8 +137,11 @@ internal sealed class RoleHost(
                 ? new AccessFailures(process.Owned.Add(new Meter("MiniMilvus.Access")), process.Logger, process.Time)
                 : null,
         };
-        process.Owned.Add(new Meter("MiniMilvus.Memory")).CreateObservableGauge(
+        var memoryMeter = process.Owned.Add(new Meter("MiniMilvus.Memory"));
+        memoryMeter.CreateObservableGauge(
             "minimilvus_memory_reserved_bytes", () => memory.ReservedBytes, "bytes", "Memory reserved for data, indexes, buffers and jobs");
+        memoryMeter.CreateObservableGauge(
+            "minimilvus_memory_client_bytes", () => memory.Messages.ReservedBytes, "bytes", "Memory reserved for calls and streams");
         if (options.Has(Roles.Coordinator) && stores.Data is { } data)
         {
             Version = await ClusterVersion.OpenAsync(options, stores.Meta, data.LogStores, process.Time, process.Logger, ct);

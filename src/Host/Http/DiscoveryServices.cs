@@ -26,6 +26,14 @@ internal sealed class DiscoveryServices
         .AddSingleton(_ => new ReflectionV1ServiceImpl(MilvusService.Descriptor, SubscriptionService.Descriptor, Health.Descriptor))
         .AddSingleton(_ => new ReflectionServiceImpl(MilvusService.Descriptor, SubscriptionService.Descriptor, Health.Descriptor));
 
+    /// <summary>No memory is reserved for the requests of a duplex stream. Those of reflection hold only a name.</summary>
+    public static void LimitRequests(IGrpcServerBuilder grpc)
+    {
+        const int requestBytesMax = 4 << 10;
+        grpc.AddServiceOptions<ReflectionV1ServiceImpl>(o => o.MaxReceiveMessageSize = requestBytesMax);
+        grpc.AddServiceOptions<ReflectionServiceImpl>(o => o.MaxReceiveMessageSize = requestBytesMax);
+    }
+
     public static void Map(IEndpointRouteBuilder endpoints)
     {
         endpoints.MapGrpcService<StoppableHealth>();

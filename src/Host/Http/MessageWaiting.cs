@@ -1,51 +1,67 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
+using Google.Protobuf;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Proxy.Errors;
+using MiniMilvus.Proxy.Rest;
 using MiniMilvus.Transport;
 
 namespace MiniMilvus.Host.Http;
 
 /// <summary>
-/// Has large gRPC messages wait for memory before they are read, and ties what a call holds of it to the end of its request.
+/// Gives each gRPC and REST call its <see cref="CallMemory"/>, from before its request is read until its response has been sent (Q21).
 /// </summary>
-internal sealed class MessageWaiting
+internal sealed class MessageWaiting(MessageRoom room)
 {
     /// <summary>A flag, then the message's length.</summary>
     private const int PrefixBytes = 5;
-    private static readonly object s_key = new();
-    private readonly IHttpContextAccessor _calls = new HttpContextAccessor();
 
-    public MessageWaiting(long bytesMax) => Room = new MessageRoom(bytesMax, ShareOfCall);
+    /// <summary>Smaller requests of other roles never wait, so that clients cannot delay heartbeats and commits.</summary>
+    private const int RoleRequestBytes = 1 << 20;
 
-    public MessageRoom Room { get; }
+    /// <summary>Kestrel buffers this much for each HTTP/2 stream, so a flush of less would not wait for the client.</summary>
+    private const int StreamBufferBytes = 4 << 10;
 
-    public void AddServices(IServiceCollection services) => services.AddSingleton(_calls);
-
-    public async Task InvokeAsync(HttpContext context, RequestDelegate next)
+    /// <summary>The prefix of a compressed request understates its size, which is known only once it has been parsed.</summary>
+    public static async ValueTask ReserveDecompressedAsync(HttpContext context, IMessage request, CancellationToken ct)
     {
-        // A stream may go on for days, and keep for as long what its first message had.
-        if (context.Request.ContentType?.StartsWith("application/grpc", StringComparison.Ordinal) == true
-            && context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type
-                is not (MethodType.DuplexStreaming or MethodType.ClientStreaming))
+        if (context.Features.Get<CompressedRequest>() is not { } compressed)
         {
-            var reader = context.Request.BodyReader;
-            var read = await reader.ReadAtLeastAsync(PrefixBytes, context.RequestAborted);
-            var bytes = read.Buffer.Length < PrefixBytes ? 0 : LengthOf(read.Buffer);
-            reader.AdvanceTo(read.Buffer.Start); // Nothing is consumed: the call reads it again.
-            if (!read.IsCompleted && context.GetEndpoint()?.Metadata.GetMetadata<RoleService>() is null)
-            {
-                context.Features.Set<IRequestBodyPipeFeature>(new SingleMessageReader(reader, PrefixBytes + bytes));
-            }
-
-            // One that is too large is refused as soon as it is read: none has to wait behind it.
-            await Room.EnterAsync(bytes <= TransportLimits.RequestBytesMax ? bytes : 0, context.RequestAborted);
+            return;
         }
 
-        await next(context);
+        try
+        {
+            var bytes = request.CalculateSize();
+            await compressed.Call.ReserveMessageAsync(bytes, presentBytes: bytes, ct);
+        }
+        catch (MiniMilvusException e)
+        {
+            throw RpcErrors.ToRpc(e);
+        }
+    }
+
+    public Task InvokeAsync(HttpContext context, RequestDelegate next)
+    {
+        var metadata = context.GetEndpoint()?.Metadata;
+        if (metadata?.GetMetadata<RestEndpoint>() is not null)
+        {
+            return ServeRestAsync(context, next);
+        }
+
+        if (metadata?.GetMetadata<GrpcMethodMetadata>() is not { Method: var method })
+        {
+            return next(context);
+        }
+
+        var isFromRole = metadata.GetMetadata<RoleService>() is not null;
+        var isRoleStream = isFromRole && method.Type != MethodType.Unary; // Those have limits of their own.
+        return isRoleStream ? next(context) : ServeGrpcAsync(context, method, isFromRole, next);
     }
 
     private static long LengthOf(ReadOnlySequence<byte> body)
@@ -55,23 +71,95 @@ internal sealed class MessageWaiting
         return BinaryPrimitives.ReadUInt32BigEndian(prefix[1..]);
     }
 
-    private MessageRoom.Share? ShareOfCall()
+    private async Task ServeRestAsync(HttpContext context, RequestDelegate next)
     {
-        if (_calls.HttpContext is not { } context)
+        try
         {
-            return null;
+            room.RequireRoomForCall();
+        }
+        catch (MiniMilvusException e)
+        {
+            await RestAnswer.RefuseAsync(context, StatusCodes.Status200OK, StatusMapper.Of(e).Code, e.Message);
+            return;
         }
 
-        lock (context.Items)
+        using var call = room.BeginCall(context.Abort);
+        await next(context);
+    }
+
+    private async Task ServeGrpcAsync(HttpContext context, IMethod method, bool isFromRole, RequestDelegate next)
+    {
+        using var call = room.BeginCall(context.Abort);
+        try
         {
-            if (context.Items[s_key] is not MessageRoom.Share share)
+            if (!isFromRole)
             {
-                share = new MessageRoom.Share(Room);
-                context.Items[s_key] = share;
-                context.Response.RegisterForDispose(share);
+                room.RequireRoomForCall();
             }
 
-            return share;
+            if (method.Type is MethodType.Unary or MethodType.ServerStreaming)
+            {
+                await ReserveRequestAsync(context, call, isFromRole);
+            }
+        }
+        catch (MiniMilvusException e)
+        {
+            GrpcRejection.Write(context.Response, method, e);
+            return;
+        }
+
+        await next(context);
+
+        // The library leaves a unary response in the transport's buffer, however large it is, and would end the call here.
+        var body = context.Response.BodyWriter;
+        var unsent = body.UnflushedBytes;
+        if (unsent >= StreamBufferBytes && !context.RequestAborted.IsCancellationRequested)
+        {
+            await call.SendAsync(body.FlushAsync().AsTask(), unsent);
         }
     }
+
+    private async ValueTask ReserveRequestAsync(HttpContext context, CallMemory call, bool isFromRole)
+    {
+        var reader = context.Request.BodyReader;
+        var reading = reader.ReadAtLeastAsync(PrefixBytes, context.RequestAborted);
+        ReadResult read;
+        using (reading.IsCompleted ? null : call.BeginReceive())
+        {
+            read = await reading;
+        }
+
+        var hasPrefix = read.Buffer.Length >= PrefixBytes;
+        var bytes = hasPrefix ? LengthOf(read.Buffer) : 0;
+        var isCompressed = hasPrefix && read.Buffer.FirstSpan is [not 0, ..];
+        reader.AdvanceTo(read.Buffer.Start); // Nothing is consumed: the call reads it again.
+        if (isFromRole && bytes <= RoleRequestBytes)
+        {
+            return;
+        }
+
+        if (!isFromRole && bytes > room.RequestBytesMax && bytes <= TransportLimits.RequestBytesMax)
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge,
+                $"request too large for the server's memory: expected at most {room.RequestBytesMax} bytes, found {bytes}; split it");
+        }
+
+        // The library rejects one above its limit as soon as it reads it, so no call has to wait behind that.
+        if (bytes <= TransportLimits.RequestBytesMax)
+        {
+            await call.ReserveMessageAsync(bytes, Math.Min(bytes, MessageRoom.UnreadBytesMax), context.RequestAborted);
+        }
+
+        if (isCompressed)
+        {
+            context.Features.Set(new CompressedRequest(call));
+        }
+
+        if (!read.IsCompleted && !isFromRole)
+        {
+            context.Features.Set<IRequestBodyPipeFeature>(new SingleMessageReader(reader, PrefixBytes + bytes, call));
+        }
+    }
+
+    private sealed record CompressedRequest(CallMemory Call);
 }

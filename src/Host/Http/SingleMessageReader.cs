@@ -1,5 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
+using MiniMilvus.Core.Memory;
+using MiniMilvus.Transport;
 
 namespace MiniMilvus.Host.Http;
 
@@ -8,12 +10,29 @@ namespace MiniMilvus.Host.Http;
 /// the Node SDK 3.0.6 never does in a retry.
 /// </summary>
 /// <param name="messageBytes">Including the prefix. The library consumes nothing until it has the whole message.</param>
-internal sealed class SingleMessageReader(PipeReader body, long messageBytes) : PipeReader, IRequestBodyPipeFeature
+internal sealed class SingleMessageReader(PipeReader body, long messageBytes, CallMemory call) : PipeReader, IRequestBodyPipeFeature
 {
     public PipeReader Reader => this;
 
-    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-        EndAfterMessage(await body.ReadAsync(cancellationToken));
+    /// <summary>Returns when the whole message has arrived.</summary>
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        var read = EndAfterMessage(await body.ReadAsync(cancellationToken));
+        if (read.IsCompleted || messageBytes > TransportLimits.RequestBytesMax)
+        {
+            return read; // The library rejects an oversized message by its prefix.
+        }
+
+        using var transfer = call.BeginReceive();
+        while (!read.IsCompleted && !read.IsCanceled)
+        {
+            transfer?.Bytes = read.Buffer.Length;
+            body.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+            read = EndAfterMessage(await body.ReadAsync(cancellationToken));
+        }
+
+        return read;
+    }
 
     public override bool TryRead(out ReadResult result)
     {

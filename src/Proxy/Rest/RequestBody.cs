@@ -10,7 +10,7 @@ internal static class RequestBody
 {
     private const int FirstBytes = 256;
 
-    public static async ValueTask<ReadOnlyMemory<byte>> ReadAsync(HttpRequest request, MessageRoom room, int bytesMax, CancellationToken ct)
+    public static async ValueTask<ReadOnlyMemory<byte>> ReadAsync(HttpRequest request, CallMemory call, int bytesMax, CancellationToken ct)
     {
         var length = request.ContentLength;
         if (length > bytesMax)
@@ -19,14 +19,17 @@ internal static class RequestBody
         }
 
         // Of a body that does not say how long it is, room for each piece is taken before it is kept.
-        await room.EnterAsync(length ?? 0, ct);
+        var unreadMax = HttpProtocol.IsHttp2(request.Protocol) ? MessageRoom.UnreadBytesMax : MessageRoom.SmallBytes;
+        await call.ReserveMessageAsync(length ?? 0, Math.Min(length ?? 0, unreadMax), ct);
         var body = new ArrayBufferWriter<byte>(Math.Max((int)(length ?? 0), FirstBytes));
+        using var transfer = call.BeginReceive();
         while (true)
         {
+            transfer?.Bytes = body.WrittenCount;
             var read = await request.BodyReader.ReadAsync(ct);
             if (length is null && body.FreeCapacity < read.Buffer.Length)
             {
-                await room.EnterAsync(Math.Max(body.Capacity, read.Buffer.Length), ct);
+                await call.ReserveMessageAsync(Math.Max(body.Capacity, read.Buffer.Length), unreadMax, ct);
             }
 
             foreach (var piece in read.Buffer)

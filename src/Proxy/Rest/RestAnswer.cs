@@ -3,6 +3,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Proxy.Rest;
 
@@ -62,10 +63,10 @@ internal sealed class RestAnswer
     public static Task RefuseAsync(HttpContext http, int httpStatus, int code, string message)
     {
         http.Response.StatusCode = httpStatus;
-        return new RestAnswer(null, null, json => json.WriteString("message", message)).WriteAsync(http, code);
+        return new RestAnswer(null, null, json => json.WriteString("message", message)).WriteAsync(http, CallMemory.None, code);
     }
 
-    public async Task WriteAsync(HttpContext http, int code = 0)
+    public async Task WriteAsync(HttpContext http, CallMemory call, int code)
     {
         if (Stream is not null)
         {
@@ -82,6 +83,7 @@ internal sealed class RestAnswer
         http.Response.Headers.XContentTypeOptions = "nosniff";
         var body = http.Response.BodyWriter;
         using var json = new Utf8JsonWriter(body, s_options);
+        var sent = 0L;
         json.WriteStartObject();
         json.WriteNumber("code", code);
         if (_data is not null)
@@ -92,7 +94,6 @@ internal sealed class RestAnswer
 
         if (_rows is not null)
         {
-            var sent = 0L;
             json.WriteStartArray("data");
             foreach (var row in _rows)
             {
@@ -100,7 +101,7 @@ internal sealed class RestAnswer
                 if (json.BytesCommitted + json.BytesPending - sent >= PieceBytes)
                 {
                     json.Flush();
-                    await body.FlushAsync(http.RequestAborted);
+                    await call.SendAsync(body.FlushAsync(http.RequestAborted).AsTask(), json.BytesCommitted - sent);
                     sent = json.BytesCommitted;
                 }
             }
@@ -111,6 +112,6 @@ internal sealed class RestAnswer
         _more?.Invoke(json);
         json.WriteEndObject();
         json.Flush();
-        await body.FlushAsync(http.RequestAborted);
+        await call.SendAsync(body.FlushAsync(http.RequestAborted).AsTask(), json.BytesCommitted - sent);
     }
 }

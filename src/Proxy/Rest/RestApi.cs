@@ -17,7 +17,7 @@ namespace MiniMilvus.Proxy.Rest;
 /// to the service that answers those, so rules, limits, metrics and errors are the same. Version 1 is answered by way of version 2.
 /// </summary>
 /// <param name="access">Null when nobody has to log in.</param>
-/// <param name="room">Large requests wait for memory there.</param>
+/// <param name="room">Requests and responses reserve their memory there.</param>
 /// <param name="requestBytesMax">A request's body at most.</param>
 public sealed class RestApi(
     MilvusGrpcService service, AccessInterceptor? access, MessageRoom room, int requestBytesMax, TimeProvider time, ILogger<RestApi> logger)
@@ -81,11 +81,12 @@ public sealed class RestApi(
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
         try
         {
+            var bytesMax = Math.Min(requestBytesMax, room.RequestBytesMax);
             var members = HttpMethods.IsPost(found.Method)
-                ? JsonMembers.Of(await RequestBody.ReadAsync(http.Request, room, requestBytesMax, ending.Token))
+                ? JsonMembers.Of(await RequestBody.ReadAsync(http.Request, room.Current, bytesMax, ending.Token))
                 : JsonMembers.Of(http.Request.Query);
             var request = new RestRequest(service, access, http, members, time, ending.Token);
-            await (await found.Handler(request)).WriteAsync(http, success);
+            await (await found.Handler(request)).WriteAsync(http, room.Current, success);
         }
         catch (Exception error) when (RestException.From(error) is { } e && !http.Response.HasStarted)
         {

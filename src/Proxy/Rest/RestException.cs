@@ -23,6 +23,7 @@ internal sealed class RestException(int code, string message, int httpStatus = S
     {
         RestException own => own,
         MiniMilvusException { Kind: ErrorKind.Invalid } invalid => new(StatusMapper.Of(invalid).Code, invalid.Message),
+        MiniMilvusException { Reason: ErrorReason.RateLimited } full => new(StatusMapper.Of(full).Code, full.Message),
         _ => null,
     };
 

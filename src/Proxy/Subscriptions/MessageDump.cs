@@ -5,7 +5,6 @@ using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
-using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
@@ -15,7 +14,7 @@ namespace MiniMilvus.Proxy.Subscriptions;
 
 /// <summary>Milvus's DumpMessages: the committed messages of one pchannel, in the log's own encoding.</summary>
 internal sealed class MessageDump(
-    Catalog catalog, ILogReader log, SharedTails tails, SubscriberRegistry registry, DatabaseRestrictions restrictions,
+    Catalog catalog, SubscriptionSources sources, SharedTails tails, SubscriberRegistry registry, DatabaseRestrictions restrictions,
     ProxyOptions options, TimeProvider time)
 {
     public async Task RunAsync(
@@ -35,7 +34,8 @@ internal sealed class MessageDump(
         var after = new Timestamp(Math.Max(request.StartTimetick, 1) - 1);
         using var subscriber = registry.Admit(caller, "", isExempt: caller.User.Length == 0); // Dumps must leave slots for subscribers.
         await using var lease = tails.Open([channel]);
-        await using var merge = new LogMerge(lease.Tails, log, null, Timestamp.Zero, [position], options, time);
+        using var memory = sources.Room.BeginStream();
+        await using var merge = new LogMerge(lease.Tails, sources.Log, null, Timestamp.Zero, [position], memory, options, time);
         for (var reached = Timestamp.Zero; ;)
         {
             var changed = merge.Changed;
@@ -63,7 +63,8 @@ internal sealed class MessageDump(
                         restrictions.Check("DumpMessages", collection.Database);
                     }
 
-                    await write(new DumpMessagesResponse { Message = ToWire(message, i) }, ct);
+                    var response = new DumpMessagesResponse { Message = ToWire(message, i) };
+                    await memory.SendAsync(write(response, ct), response.Message.Payload.Length);
                 }
             }
 

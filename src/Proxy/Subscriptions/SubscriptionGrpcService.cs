@@ -36,7 +36,7 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
             given.QueryNodes, given.Streaming, new ReadFloors(given.Catalog), options, time, given.Loggers.CreateLogger<QueryFanOut>());
         _guard = new RpcGuard(given.Catalog, time, metrics, given.Loggers.CreateLogger<MilvusGrpcService>());
         _registry = new SubscriberRegistry(sources.Meta, given.Catalog, coordinator, options, time);
-        _dump = new MessageDump(catalog, sources.Log, tails, _registry, new DatabaseRestrictions(given.Catalog), options, time);
+        _dump = new MessageDump(catalog, sources, tails, _registry, new DatabaseRestrictions(given.Catalog), options, time);
         _handler = new SubscriptionHandler(
             catalog, sources, tails, new StartingPoint(catalog, coordinator, sources, time),
             new NamedSubscriptions(sources.Meta, given.Catalog, options), _registry, new Retriever(reader),

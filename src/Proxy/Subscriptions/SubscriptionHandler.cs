@@ -54,8 +54,8 @@ internal sealed class SubscriptionHandler(
         var latest = catalog.Current.FindCollection(collection.Id) ?? collection;
         var selection = export is null ? null : ExportSelection.Of(export, latest, start);
         await registry.StartAsync(subscriber, collection, start, ct);
-        await using var merge = Merge(start.Tick, start.Positions);
-        var output = new EventBatcher(isResumed, options.MessageBytesMax, sizeOf, async (response, last, token) =>
+        using var memory = sources.Room.BeginStream();
+        var output = new EventBatcher(isResumed, options.MessageBytesMax, sizeOf, async (response, bytes, last, token) =>
         {
             await catalog.RequireLeaseAsync(token);
             requested.RequireRefersTo(changes.Collection, start.Tick);
@@ -65,19 +65,20 @@ internal sealed class SubscriptionHandler(
                 ReadableHistory.RequireContinuation(subscriber.Sent ?? start, caller, changes.Collection);
             }
 
-            await write(response, token);
+            await memory.SendAsync(write(response, token), bytes);
             subscriber.Sent = last;
             subscriber.Count(response.Events.Count);
         });
         try
         {
-            var (history, scanner) = (new LogHistory(Merge), new RowScanner(retriever, changes, sources.Room, selection, options));
+            var (history, scanner) = (new LogHistory(Merge, memory), new RowScanner(retriever, changes, memory, selection, options));
             var deletes = new RacingDeletes(start.Tick, history, starts, changes, scanner)
             {
                 Window = options.ReadTimeout + options.AppendTimeout,
             };
-            await new ChangeStream(start, merge, changes, history, scanner, deletes, selection, output)
-                .RunAsync(startsNow: !isResumed && !request.HasTimestamp, ct);
+            var stream = new ChangeStream(
+                start, () => Merge(start.Tick, start.Positions), changes, history, scanner, deletes, selection, output, memory);
+            await stream.RunAsync(startsNow: !isResumed && !request.HasTimestamp, ct);
         }
         catch (MiniMilvusException)
         {
@@ -89,7 +90,7 @@ internal sealed class SubscriptionHandler(
         await output.FlushAsync(ct);
 
         LogMerge Merge(Timestamp after, ImmutableArray<LogPosition> positions) =>
-            new(lease.Tails, sources.Log, collection.Id, after, positions, options, time);
+            new(lease.Tails, sources.Log, collection.Id, after, positions, memory, options, time);
     }
 
     public async ValueTask AcknowledgeAsync(string database, AcknowledgeSubscriptionRequest request, Caller caller, CancellationToken ct)

@@ -178,7 +178,7 @@ internal sealed class ColdRead : ISegmentSource
             // Estimated from the average row, so that an oversized result is rejected before it fills the memory.
             var bytes = manifest.Files.Where(f => _output.Contains(f.Field)).Sum(f => f.Bytes * wanted.Length / manifest.Rows);
             OutputColumns.Check(Interlocked.Add(ref allRows, wanted.Length), Interlocked.Add(ref allBytes, bytes));
-            await _services.Messages.EnterAsync(bytes, token);
+            await _services.Messages.Current.ReserveMessageAsync(bytes, token);
             _fetched[stored.Id] = (wanted, [.. await ReadRowsAsync(stored, fields, wanted, token)]);
         }, ct);
         var inMemory = await Resident.FetchAsync(rows, ct);

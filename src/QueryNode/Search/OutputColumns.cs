@@ -23,10 +23,15 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     private const int HitBytes = 12;
 
     /// <summary>
-    /// Scales the reservation for hits, because a <see cref="Hit"/> takes about twice the memory that <see cref="MessageRoom"/> would
+    /// Scales the reservation for hits, because a <see cref="Hit"/> takes about twice the memory that <see cref="CallMemory"/> would
     /// estimate from its serialized size.
     /// </summary>
     private const int HitMemoryFactor = 2;
+
+    private const int ManyHitsBytes = 1 << 20;
+
+    /// <summary>A larger result is gathered on the compute pool, even if it has few rows.</summary>
+    private const int ShortGatherBytes = 1 << 20;
 
     private readonly FieldSchema _key = view.Schema.PrimaryKey;
     private readonly long _fixedBytes = fields.Aggregate((long)HitBytes,
@@ -42,12 +47,20 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     public void CheckRows(long rows) => Check(rows, rows * _fixedBytes, node.Options.ResultBytesMax);
 
     /// <summary>
-    /// Reserves memory before hits are collected. With variable-length output fields, the maximum result size is assumed.
+    /// Reserves the scratch memory of a search: its hits, and a filter's bitmap. Many hits would be too large to keep while the call waits
+    /// for the memory of their fields, so that is reserved with them, assuming the maximum result size for variable-length fields.
     /// </summary>
-    public ValueTask ReserveHitsAsync(long hits, CancellationToken ct) => hits * HitBytes <= MessageRoom.SmallBytes
-        ? default
-        : node.Messages.EnterAsync(
-            HitMemoryFactor * Math.Min(_variableFields.Count > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax), ct);
+    public ValueTask ReserveScratchAsync(long hits, CancellationToken ct)
+    {
+        var bytes = hits * HitBytes;
+        if (bytes > ManyHitsBytes)
+        {
+            bytes = Math.Min(_variableFields.Count > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax);
+        }
+
+        var bitmapBytes = view.Filter is null ? 0 : view.Rows / 8;
+        return node.Messages.Current.ReserveMessageAsync((HitMemoryFactor * bytes) + (bitmapBytes / CallMemory.Copies), ct);
+    }
 
     public Column KeysOf(List<FoundRow> rows) => _key.Type == DataType.Int64
         ? new ScalarColumn<long>(_key.Id, DataType.Int64, ValuesOf(rows, r => r.Key.Number))
@@ -64,15 +77,15 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         CheckRows(rows.Count);
         if (fields.IsEmpty)
         {
-            await node.Messages.EnterAsync(Check(rows.Count, rows.Count * _fixedBytes), ct);
+            await node.Messages.Current.ReserveMessageAsync(Check(rows.Count, rows.Count * _fixedBytes), ct);
             return [];
         }
 
         // A FoundRow already has its key, tick and address, so only other fields need a fetch.
         var runOf = fields.All(f => f == _key.Id || SystemValueOf(f) is not null) ? _ => default : await segments.FetchAsync(rows, ct);
         var bytes = rows.Count <= FewRows ? Measure() : await view.RunAsync(node.Pool, isShort: false, Measure, ct);
-        await node.Messages.EnterAsync(Check(rows.Count, bytes), ct);
-        return rows.Count <= FewRows && bytes <= MessageRoom.SmallBytes
+        await node.Messages.Current.ReserveMessageAsync(Check(rows.Count, bytes), ct);
+        return rows.Count <= FewRows && bytes <= ShortGatherBytes
             ? Gather()
             : await view.RunAsync(node.Pool, isShort: false, Gather, ct);
 

@@ -19,7 +19,7 @@ internal sealed class SearchJobs(
     public async Task<SearchResult> RunAsync(CancellationToken ct)
     {
         var hitsMax = request.QueryCount * Math.Min(request.TopK, view.Rows);
-        await _output.ReserveHitsAsync(hitsMax, ct);
+        await _output.ReserveScratchAsync(hitsMax, ct);
         if (request.Metric == MetricType.BM25)
         {
             // Scores depend on the statistics of all segments, so a separate first pass collects them.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.QueryNode.Segments;
@@ -19,6 +20,9 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
 
     /// <summary>A lookup of up to this many keys may run on the caller's thread.</summary>
     private const int ShortJobKeysMax = 64;
+
+    /// <summary>A <see cref="FoundRow"/>, and its share of the unused capacity of a list.</summary>
+    private const int FoundRowBytes = 48;
 
     private readonly ImmutableArray<PrimaryKey>? _keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
 
@@ -49,6 +53,8 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
                 return rows.Count > 2 * _keyLimit ? KeepSmallestKeys(rows) : 0;
             }
         }, token), ct);
+        var foundBytes = (long)rows.Count * FoundRowBytes;
+        await node.Messages.Current.ReserveMessageAsync(foundBytes / CallMemory.Copies, presentBytes: foundBytes, ct);
         if (!isSorted)
         {
             _ = rows.Count <= OutputColumns.FewRows ? KeepSmallestKeys(rows) : await node.Pool.RunAsync(() => KeepSmallestKeys(rows), ct);

@@ -47,11 +47,17 @@ public sealed class TailingLogReader(
     }
 
     /// <inheritdoc/>
-    public async IAsyncEnumerable<LogEvent> ReadAsync(PChannel channel, LogPosition from, [EnumeratorCancellation] CancellationToken ct)
+    public IAsyncEnumerable<LogEvent> ReadAsync(PChannel channel, LogPosition from, CancellationToken ct) =>
+        ReadAsync(channel, from, reserve: null, ct);
+
+    /// <inheritdoc/>
+    public async IAsyncEnumerable<LogEvent> ReadAsync(
+        PChannel channel, LogPosition from, Func<long, ValueTask>? reserve, [EnumeratorCancellation] CancellationToken ct)
     {
         var assembler = new TransactionAssembler(channel, startsAnywhere: StartsAnywhere || from == LogPosition.Beginning);
         var deliverable = new List<LogMessage>();
         var (next, failures) = (from, 0);
+        var openBytes = 0L;
         using var cursor = new ReadCursor(channel, from, _reads);
         while (true)
         {
@@ -66,7 +72,7 @@ public sealed class TailingLogReader(
                     failures = 0;
                     var entry = entries.Current;
                     next = entry.Position.Next;
-                    assembler.Add(Decode(entry), deliverable);
+                    await AssembleAsync(Decode(entry));
                     foreach (var message in deliverable)
                     {
                         Emit(channel, message);
@@ -105,7 +111,7 @@ public sealed class TailingLogReader(
                     }
 
                     next = stored.Position.Next;
-                    assembler.Add(stored, deliverable);
+                    await AssembleAsync(stored);
                     foreach (var message in deliverable)
                     {
                         Emit(channel, message);
@@ -119,6 +125,19 @@ public sealed class TailingLogReader(
 
             // The owner moved, restarted, or disconnected this reader for being slow. Find the current owner and catch up.
             await Task.Delay(RetryDelay, time, ct);
+        }
+
+        ValueTask AssembleAsync(LogMessage message)
+        {
+            assembler.Add(message, deliverable);
+            if (reserve is null || assembler.OpenTransaction is null)
+            {
+                openBytes = 0;
+                return default;
+            }
+
+            openBytes += MessageCodec.EncodedBytes(message);
+            return reserve(openBytes);
         }
     }
 

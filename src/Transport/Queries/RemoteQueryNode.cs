@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Query;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 
@@ -13,11 +15,14 @@ internal sealed class RemoteQueryNode(CallInvoker invoker) : IQueryNode, IGrowin
 {
     private readonly QueryNodeService.QueryNodeServiceClient _client = new(invoker);
 
+    /// <summary>Where results are reserved when they arrive, for the call that asked for them.</summary>
+    public MessageRoom Room { get; init; } = MessageRoom.Unbounded;
+
     public async ValueTask<SearchResult> SearchAsync(Core.Query.SearchRequest request, CancellationToken ct) =>
-        QueryWire.FromWire(await RpcErrors.CallAsync(_client.SearchAsync(QueryWire.ToWire(request), cancellationToken: ct), ct));
+        QueryWire.FromWire(await ReceiveAsync(_client.SearchAsync(QueryWire.ToWire(request), cancellationToken: ct), ct));
 
     public async ValueTask<RetrieveResult> RetrieveAsync(Core.Query.RetrieveRequest request, CancellationToken ct) =>
-        QueryWire.FromWire(await RpcErrors.CallAsync(_client.RetrieveAsync(QueryWire.ToWire(request), cancellationToken: ct), ct));
+        QueryWire.FromWire(await ReceiveAsync(_client.RetrieveAsync(QueryWire.ToWire(request), cancellationToken: ct), ct));
 
     public async ValueTask<Timestamp> ReachAsync(
         CollectionId collection, ImmutableArray<VChannel> channels, Timestamp guarantee, CancellationToken ct)
@@ -39,5 +44,14 @@ internal sealed class RemoteQueryNode(CallInvoker invoker) : IQueryNode, IGrowin
         var request = new ExportGraphRequest { Collection = segment.Collection.Value, Segment = segment.Id.Value, Index = index.Id };
         var found = await RpcErrors.CallAsync(_client.ExportGraphAsync(request, cancellationToken: ct), ct);
         return found.Rows == 0 ? null : new GrowingGraph(found.Rows, found.Checksum, found.Links.Memory);
+    }
+
+    private async ValueTask<T> ReceiveAsync<T>(AsyncUnaryCall<T> call, CancellationToken ct)
+        where T : IMessage
+    {
+        var result = await RpcErrors.CallAsync(call, ct);
+        var bytes = result.CalculateSize();
+        await Room.Current.ReserveMessageAsync(bytes, presentBytes: bytes, ct);
+        return result;
     }
 }

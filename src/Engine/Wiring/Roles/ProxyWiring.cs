@@ -39,7 +39,10 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             ReadClusterVersion = token => DeploymentMark.FindVersionAsync(meta, token),
             ReadDeploymentId = token => DeploymentMark.FindIdAsync(meta, token),
             Imports = new ImportPlace(
-                process.Hooks.Imports(await OpenImportsAsync(node, ct)), process.CreatePool("import", 1), process.IsAlone),
+                process.Hooks.Imports(await OpenImportsAsync(node, ct)), process.CreatePool("import", 1), process.IsAlone)
+            {
+                Memory = process.Memory,
+            },
             Subscriptions = new SubscriptionSources(
                 node.CreateReader(NoStations.Instance, startsAnywhere: true), meta, process.Memory.Messages)
             {
@@ -59,7 +62,9 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
         return new(role, readiness);
 
         IQueryNode QueryNodeAt(string address) => process.Hooks.Queries(
-            address == node.SessionAddress && queryNode is not null ? queryNode.Role : new RemoteQueryNode(process.ConnectToNode(address)));
+            address == node.SessionAddress && queryNode is not null
+                ? queryNode.Role
+                : new RemoteQueryNode(process.ConnectToNode(address)) { Room = process.Memory.Messages });
     }
 
     /// <summary>Where users put the files to import. In a data folder, that place is created for them.</summary>

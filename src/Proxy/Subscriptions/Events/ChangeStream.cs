@@ -3,6 +3,7 @@ using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -17,9 +18,10 @@ namespace MiniMilvus.Proxy.Subscriptions.Events;
 /// Produces the events of one subscriber: the snapshot, if any, and then commits, catalog changes and watermarks in timestamp order (C1).
 /// The token is updated before each event and is the only state that a resumed stream needs (C2).
 /// </summary>
+/// <param name="openMerge">Not called for an export, which delivers no commits.</param>
 internal sealed class ChangeStream(
-    ResumeToken start, LogMerge merge, CatalogChanges changes, LogHistory history, RowScanner scanner, RacingDeletes deletes,
-    ExportSelection? export, EventBatcher output)
+    ResumeToken start, Func<LogMerge> openMerge, CatalogChanges changes, LogHistory history, RowScanner scanner, RacingDeletes deletes,
+    ExportSelection? export, EventBatcher output, CallMemory memory)
 {
     private readonly RowEvents _rows = new(export);
     private ResumeToken _token = start;
@@ -30,6 +32,7 @@ internal sealed class ChangeStream(
     /// <param name="startsNow">Whether to announce the starting point with a watermark.</param>
     public async Task RunAsync(bool startsNow, CancellationToken ct)
     {
+        await using var merge = export is null ? openMerge() : null;
         if (_token.IsInSnapshot)
         {
             await SendSnapshotAsync(ct);
@@ -41,7 +44,7 @@ internal sealed class ChangeStream(
             await SendAsync(new Event { Op = Op.Watermark }, _token.Tick, ct);
         }
 
-        if (export is not null)
+        if (merge is null)
         {
             return;
         }
@@ -71,6 +74,7 @@ internal sealed class ChangeStream(
             }
 
             merge.Take();
+            memory.ReleaseMessages();
         }
     }
 
@@ -107,6 +111,7 @@ internal sealed class ChangeStream(
             if (change.Import is { } import)
             {
                 await SendImportAsync(import, at, ct);
+                memory.ReleaseMessages();
                 _token = _token with { CatalogTick = change.At, ScanPartition = default, ScanKey = null, RowsDone = 0 };
                 ForgetSettledImports();
             }
@@ -273,6 +278,7 @@ internal sealed class ChangeStream(
             }
         }
 
+        memory.ReleaseMessages();
         _token = _token with { RowsDone = 0 };
     }
 

@@ -6,9 +6,9 @@ namespace MiniMilvus.Proxy.Subscriptions.Events;
 /// <param name="isResumed">Reported in the first event.</param>
 /// <param name="bytesMax">The size limit of a response.</param>
 /// <param name="sizeOf">The size of an event in the subscriber's protocol.</param>
-/// <param name="send">Receives a response and the token of its last event.</param>
+/// <param name="send">Receives a response, its size and the token of its last event.</param>
 internal sealed class EventBatcher(
-    bool isResumed, int bytesMax, Func<Event, int> sizeOf, Func<SubscribeResponse, ResumeToken, CancellationToken, Task> send)
+    bool isResumed, int bytesMax, Func<Event, int> sizeOf, Func<SubscribeResponse, int, ResumeToken, CancellationToken, Task> send)
 {
     private const int BatchBytes = 128 << 10;
 
@@ -55,8 +55,9 @@ internal sealed class EventBatcher(
         if (_last is { } last)
         {
             var batch = _batch;
+            var bytes = _bytes;
             (_batch, _last, _bytes) = (new(), null, 0);
-            await send(batch, last, ct);
+            await send(batch, bytes, last, ct);
         }
     }
 }

@@ -16,13 +16,16 @@ namespace MiniMilvus.Proxy.Subscriptions.Events;
 /// <summary>Reads from the query nodes what the log lacks. It returns exactly the rows at a timestamp, or fails.</summary>
 /// <param name="export">Null unless the stream is an export.</param>
 internal sealed class RowScanner(
-    Retriever retriever, CatalogChanges changes, MessageRoom room, ExportSelection? export, ProxyOptions options)
+    Retriever retriever, CatalogChanges changes, CallMemory memory, ExportSelection? export, ProxyOptions options)
 {
     private const int FirstPageKeys = 64;
 
     private long _pageKeys = FirstPageKeys;
 
+    private long PageBytes => options.SubscriberBufferBytes / 2;
+
     /// <summary>All rows of the next keys at the token's tick, with the fields that the consumer knows. Null after the last page.</summary>
+    /// <remarks>The previous page must have been sent, because its memory is released.</remarks>
     public async ValueTask<RowBatch?> NextPageAsync(ImmutableArray<PartitionId> partitions, ResumeToken token, CancellationToken ct)
     {
         var collection = changes.Collection;
@@ -41,6 +44,8 @@ internal sealed class RowScanner(
         var filter = Both(after, export?.Filter);
         while (true)
         {
+            memory.ReleaseMessages();
+            await memory.ReserveInAdvanceAsync(PageBytes + (PageBytes / 4), ct); // The last row and the scan's lists exceed the page.
             try
             {
                 var page = await ReadAsync(partitions, filter, output, _pageKeys, token.Tick, ct);
@@ -85,7 +90,7 @@ internal sealed class RowScanner(
             Filter = filter?.ToText() ?? "",
             OutputFields = fields,
             Limit = limit,
-            PageBytes = options.SubscriberBufferBytes / 2,
+            PageBytes = PageBytes,
         };
         RetrieveResult result;
         try
@@ -95,10 +100,6 @@ internal sealed class RowScanner(
         catch (UnreadablePointException)
         {
             throw ResumeToken.TooOld("compaction has removed rows that were not delivered yet");
-        }
-        finally
-        {
-            room.Leave(); // A stream would otherwise keep the reservation of every page until it ends.
         }
 
         if (result.Count == 0) // A dropped partition reads as empty, even at an earlier timestamp.

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
@@ -12,10 +13,19 @@ namespace MiniMilvus.Proxy.Subscriptions.Reading;
 /// it. Otherwise the cursor reads the log itself, as fast as the queue drains, until it can attach to the tail again.
 /// </summary>
 /// <param name="collection">Null selects every message. Such a cursor never attaches.</param>
+/// <param name="entryBytesMax">The size limit of a log entry.</param>
+/// <param name="memory">Covers the queue and the reads of the log (Q21).</param>
 /// <param name="changed">Pulsed when <see cref="Peek"/> may return something new.</param>
 internal sealed class ChannelCursor(
-    SharedTail tail, ILogReader log, CollectionId? collection, LogPoint start, long bytesMax, AsyncSignal changed, TimeProvider time)
+    SharedTail tail, ILogReader log, CollectionId? collection, LogPoint start, long bytesMax, int entryBytesMax, CallMemory memory,
+    AsyncSignal changed, TimeProvider time)
 {
+    /// <summary>The objects of a decoded message, which outweigh a small one's bytes.</summary>
+    private const int MessageObjectBytes = 1024;
+
+    /// <summary>How long a read continues while other streams wait for memory.</summary>
+    private static readonly TimeSpan s_turn = TimeSpan.FromSeconds(1);
+
     /// <summary>An open read keeps its log segments from being deleted (W12), so a slow subscriber must not keep one open.</summary>
     private static readonly TimeSpan s_readTimeMax = TimeSpan.FromSeconds(10);
 
@@ -44,11 +54,22 @@ internal sealed class ChannelCursor(
     {
         lock (tail.Gate)
         {
-            _bytes -= _queue.Dequeue().Bytes;
+            var commit = _queue.Dequeue();
+            _bytes -= commit.Bytes;
+            memory.Release(MemoryOf(commit));
             if (!_isAttached && HasRoom)
             {
                 _drained.Pulse();
             }
+        }
+    }
+
+    /// <summary>Releases the queue, once <see cref="RunAsync"/> has returned.</summary>
+    public void Clear()
+    {
+        while (_queue.Count > 0)
+        {
+            Dequeue();
         }
     }
 
@@ -69,7 +90,7 @@ internal sealed class ChannelCursor(
     /// <summary>Called by the tail, which holds the gate.</summary>
     public void Offer(Commit commit)
     {
-        if (_bytes < bytesMax)
+        if (_bytes < bytesMax && (!IsWanted(commit) || memory.TryAdd(MemoryOf(commit))))
         {
             Accept(commit);
         }
@@ -101,7 +122,7 @@ internal sealed class ChannelCursor(
                 bool isBehind;
                 lock (tail.Gate)
                 {
-                    isBehind = !_isAttached && HasRoom && !TryAttach();
+                    isBehind = !_isAttached && HasRoom && !TryAttach() && MayReserve(ReadBytes);
                 }
 
                 await (isBehind ? CatchUpAsync(ct) : drained.WaitAsync(ct));
@@ -123,14 +144,41 @@ internal sealed class ChannelCursor(
 
     private bool HasRoom => _bytes <= bytesMax / 2;
 
+    /// <summary>A read of the log holds one entry, and begins with enough to fill the queue.</summary>
+    private long ReadBytes => entryBytesMax + (CallMemory.Copies * bytesMax);
+
+    /// <summary>A commit, and one of its messages at a time as an event and as bytes.</summary>
+    private long MemoryOf(Commit commit) =>
+        commit.Bytes + ((CallMemory.Copies - 1) * Math.Min(commit.Bytes, entryBytesMax)) + (commit.Messages.Count * MessageObjectBytes);
+
+    /// <summary>Only a cursor with an empty queue waits for memory. Others read ahead if that delays no other stream.</summary>
+    private bool MayReserve(long bytes)
+    {
+        lock (tail.Gate)
+        {
+            return _queue.Count == 0 || memory.HasRoomFor(bytes);
+        }
+    }
+
     private async Task CatchUpAsync(CancellationToken ct)
     {
+        await memory.AddAsync(ReadBytes, presentBytes: 0, ct);
+        var unused = ReadBytes;
+        var began = time.GetTimestamp();
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var expired = Task.Delay(s_readTimeMax, time, reading.Token);
         try
         {
-            await foreach (var commit in Commit.ReadAsync(log, tail.Channel, _reached.Position, ct))
+            await foreach (var commit in Commit.ReadAsync(log, tail.Channel, _reached.Position, ReserveAsync, ct))
             {
+                var bytes = IsWanted(commit) ? MemoryOf(commit) : 0;
+                if (Missing(bytes) > 0 && !MayReserve(Missing(bytes)))
+                {
+                    return;
+                }
+
+                await ReserveAsync(bytes);
+                unused -= bytes;
                 Task? drained;
                 lock (tail.Gate)
                 {
@@ -143,6 +191,11 @@ internal sealed class ChannelCursor(
                     drained = _bytes < bytesMax ? null : _drained.Next;
                 }
 
+                if (!memory.HasRoomFor(0) && time.GetElapsedTime(began) >= s_turn)
+                {
+                    return;
+                }
+
                 if (drained is not null && await Task.WhenAny(drained, expired) == expired)
                 {
                     return;
@@ -152,6 +205,19 @@ internal sealed class ChannelCursor(
         finally
         {
             reading.Cancel();
+            memory.Release(unused);
+        }
+
+        long Missing(long bytes) => Math.Max(0, entryBytesMax + bytes - unused);
+
+        async ValueTask ReserveAsync(long bytes)
+        {
+            var missing = Missing(bytes);
+            if (missing > 0)
+            {
+                await memory.AddAsync(missing, presentBytes: 0, ct);
+                unused += missing;
+            }
         }
     }
 
@@ -166,10 +232,17 @@ internal sealed class ChannelCursor(
         return _isAttached;
     }
 
-    private void Accept(Commit commit)
+    private bool IsWanted(Commit commit)
     {
         var isLoss = commit.Messages is [{ Body: TimeTickBody { ReplacesLostEntry: true } }];
-        if (commit.Tick > _reached.Tick && commit.Messages.Count > 0 && (collection is null || commit.Collection == collection || isLoss))
+        var isSelected = collection is null || commit.Collection == collection || isLoss;
+        return isSelected && commit.Tick > _reached.Tick && commit.Messages.Count > 0;
+    }
+
+    /// <summary>The memory of a wanted commit must be reserved.</summary>
+    private void Accept(Commit commit)
+    {
+        if (IsWanted(commit))
         {
             _queue.Enqueue(commit);
             _bytes += commit.Bytes;

@@ -24,10 +24,10 @@ internal sealed record Commit(LogPoint End, IReadOnlyList<LogMessage> Messages)
     public long Bytes => field > 0 ? field : field = Messages.Sum(m => (long)MessageCodec.EncodedBytes(m));
 
     public static async IAsyncEnumerable<Commit> ReadAsync(
-        ILogReader log, PChannel channel, LogPosition from, [EnumeratorCancellation] CancellationToken ct)
+        ILogReader log, PChannel channel, LogPosition from, Func<long, ValueTask>? reserve, [EnumeratorCancellation] CancellationToken ct)
     {
         List<LogMessage> open = [];
-        await foreach (var (message, tick) in log.ReadAsync(channel, from, ct))
+        await foreach (var (message, tick) in log.ReadAsync(channel, from, reserve, ct))
         {
             if (open.Count > 0 && message?.CommitTick != open[0].CommitTick)
             {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
@@ -12,9 +13,12 @@ internal readonly record struct WrittenRows(Commit Commit, PartitionId Partition
 
 /// <summary>Reads an earlier range of a collection's logs again. Unlike a query, it is unaffected by anything after the range.</summary>
 /// <param name="open">Merges the commits above a tick, starting at the given positions.</param>
-internal sealed class LogHistory(Func<Timestamp, ImmutableArray<LogPosition>, LogMerge> open)
+internal sealed class LogHistory(Func<Timestamp, ImmutableArray<LogPosition>, LogMerge> open, CallMemory memory)
 {
     private const int DeletedKeysMax = 1 << 18;
+
+    /// <summary>An entry of the table of deleted keys, with its share of the unused capacity.</summary>
+    private const int DeletedKeyBytes = 72;
 
     /// <summary>
     /// The selected rows that were written in a range of ticks and not deleted within it. A first pass collects the deletes, and each
@@ -33,6 +37,7 @@ internal sealed class LogHistory(Func<Timestamp, ImmutableArray<LogPosition>, Lo
 
         var deletedBefore = new Dictionary<(PartitionId, PrimaryKey), Timestamp>();
         var hasRows = false;
+        var reservedKeys = 0;
         try
         {
             await foreach (var message in ReadAsync(from, after, until, ct).SelectMany(commit => commit.Messages))
@@ -45,6 +50,9 @@ internal sealed class LogHistory(Func<Timestamp, ImmutableArray<LogPosition>, Lo
                         var key = (delete.Partition, RowBatch.KeyOf(delete.Keys, row));
                         deletedBefore[key] = Timestamp.Later(deletedBefore.GetValueOrDefault(key), delete.BeforeIn(message));
                     }
+
+                    await memory.ReserveMessageAsync((long)(deletedBefore.Count - reservedKeys) * DeletedKeyBytes / CallMemory.Copies, ct);
+                    reservedKeys = deletedBefore.Count;
                 }
 
                 if (deletedBefore.Count > DeletedKeysMax || message.Body is TimeTickBody { ReplacesLostEntry: true })

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 
@@ -33,11 +34,14 @@ internal sealed class LogMerge : IAsyncDisposable
 
     public LogMerge(
         IReadOnlyList<SharedTail> tails, ILogReader log, CollectionId? collection, Timestamp after, ImmutableArray<LogPosition> positions,
-        ProxyOptions options, TimeProvider time)
+        CallMemory memory, ProxyOptions options, TimeProvider time)
     {
         var bytesMax = options.SubscriberBufferBytes / tails.Count;
         _cursors =
-            [.. tails.Select((tail, i) => new ChannelCursor(tail, log, collection, new(after, positions[i]), bytesMax, _changed, time))];
+        [
+            .. tails.Select((tail, i) => new ChannelCursor(
+                tail, log, collection, new(after, positions[i]), bytesMax, options.MessageBytesMax, memory, _changed, time)),
+        ];
         _running = new BackgroundTask(ct => Task.WhenAll(_cursors.Select(cursor => cursor.RunAsync(ct))));
         _running.Start();
         _timer = time.CreateTimer(
@@ -103,6 +107,10 @@ internal sealed class LogMerge : IAsyncDisposable
     {
         await _timer.DisposeAsync();
         await _running.DisposeAsync();
+        foreach (var cursor in _cursors)
+        {
+            cursor.Clear();
+        }
     }
 
     /// <summary>Pulses the signal at once if every cursor has reached the tick since the last look.</summary>

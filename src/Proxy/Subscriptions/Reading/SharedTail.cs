@@ -110,7 +110,7 @@ internal sealed class SharedTail(
             }
 
             _opened.Pulse();
-            await foreach (var commit in Commit.ReadAsync(log, channel, end, ct))
+            await foreach (var commit in Commit.ReadAsync(log, channel, end, reserve: null, ct))
             {
                 Dispatch(commit);
             }
