@@ -148,8 +148,6 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         var grpc = builder.Services.AddGrpc(g =>
             (g.MaxReceiveMessageSize, g.MaxSendMessageSize) = (TransportLimits.RequestBytesMax, TransportLimits.ResponseBytesMax));
         builder.Services.RemoveAll(typeof(IServiceMethodProvider<>)).AddTransient(typeof(IServiceMethodProvider<>), typeof(GrpcMethods<>));
-        grpc.AddServiceOptions<MilvusGrpcService>(o => o.MaxReceiveMessageSize = room.RequestBytesMax); // Also once decompressed.
-        grpc.AddServiceOptions<SubscriptionGrpcService>(o => o.MaxReceiveMessageSize = room.RequestBytesMax);
         DiscoveryServices.LimitRequests(grpc);
         if (options.Security.AuthorizationEnabled)
         {

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using Google.Protobuf;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 
@@ -55,7 +54,6 @@ internal sealed class GrpcMethods<[DynamicallyAccessedMembers(GrpcMethods<object
         _context.AddUnaryMethod<object, object>(
             new(method.Type, method.ServiceName, method.Name, messages, messages), _metadata, async (service, request, context) =>
             {
-                await MessageWaiting.ReserveDecompressedAsync(context.GetHttpContext(), (IMessage)request, context.CancellationToken);
                 var call = (Task)(handler ??= MethodInvoker.Create(Find(method))).Invoke(service, request, context)!;
                 await call;
                 return response.Of(call);

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
-using Google.Protobuf;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
@@ -26,25 +25,6 @@ internal sealed class MessageWaiting(MessageRoom room)
 
     /// <summary>Kestrel buffers this much for each HTTP/2 stream, so a flush of less would not wait for the client.</summary>
     private const int StreamBufferBytes = 4 << 10;
-
-    /// <summary>The prefix of a compressed request understates its size, which is known only once it has been parsed.</summary>
-    public static async ValueTask ReserveDecompressedAsync(HttpContext context, IMessage request, CancellationToken ct)
-    {
-        if (context.Features.Get<CompressedRequest>() is not { } compressed)
-        {
-            return;
-        }
-
-        try
-        {
-            var bytes = request.CalculateSize();
-            await compressed.Call.ReserveMessageAsync(bytes, presentBytes: bytes, ct);
-        }
-        catch (MiniMilvusException e)
-        {
-            throw RpcErrors.ToRpc(e);
-        }
-    }
 
     public Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
@@ -133,33 +113,54 @@ internal sealed class MessageWaiting(MessageRoom room)
         var bytes = hasPrefix ? LengthOf(read.Buffer) : 0;
         var isCompressed = hasPrefix && read.Buffer.FirstSpan is [not 0, ..];
         reader.AdvanceTo(read.Buffer.Start); // Nothing is consumed: the call reads it again.
-        if (isFromRole && bytes <= RoleRequestBytes)
+        if (bytes > TransportLimits.RequestBytesMax)
         {
+            return; // The library rejects it by its prefix, so no call has to wait behind it.
+        }
+
+        if (isFromRole)
+        {
+            await call.ReserveMessageAsync(bytes > RoleRequestBytes ? bytes : 0, context.RequestAborted);
             return;
         }
 
-        if (!isFromRole && bytes > room.RequestBytesMax && bytes <= TransportLimits.RequestBytesMax)
+        RequireFits(bytes);
+        await call.ReserveMessageAsync(bytes, Math.Min(bytes, MessageRoom.UnreadBytesMax), context.RequestAborted);
+        var single = new SingleMessageReader(reader, PrefixBytes + bytes, call);
+        if (!read.IsCompleted)
         {
-            throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge,
-                $"request too large for the server's memory: expected at most {room.RequestBytesMax} bytes, found {bytes}; split it");
-        }
-
-        // The library rejects one above its limit as soon as it reads it, so no call has to wait behind that.
-        if (bytes <= TransportLimits.RequestBytesMax)
-        {
-            await call.ReserveMessageAsync(bytes, Math.Min(bytes, MessageRoom.UnreadBytesMax), context.RequestAborted);
+            context.Features.Set<IRequestBodyPipeFeature>(single);
         }
 
         if (isCompressed)
         {
-            context.Features.Set(new CompressedRequest(call));
-        }
-
-        if (!read.IsCompleted && !isFromRole)
-        {
-            context.Features.Set<IRequestBodyPipeFeature>(new SingleMessageReader(reader, PrefixBytes + bytes, call));
+            var plainBytes = await MeasureCompressedAsync(context, single, bytes);
+            RequireFits(plainBytes);
+            await call.ReserveMessageAsync(Math.Max(0, plainBytes - bytes), context.RequestAborted);
         }
     }
 
-    private sealed record CompressedRequest(CallMemory Call);
+    private async ValueTask<long> MeasureCompressedAsync(HttpContext context, SingleMessageReader reader, long bytes)
+    {
+        var body = (await reader.ReadAsync(context.RequestAborted)).Buffer;
+        if (body.Length < PrefixBytes + bytes)
+        {
+            reader.AdvanceTo(body.Start, body.End);
+            return 0; // The library reports that it is incomplete.
+        }
+
+        var encoding = context.Request.Headers["grpc-encoding"];
+        var plainBytes = CompressedMessage.Measure(body.Slice(PrefixBytes, bytes), encoding, room.RequestBytesMax);
+        reader.AdvanceTo(body.Start, body.GetPosition(body.Length - 1)); // With a byte unexamined, the library's read returns at once.
+        return plainBytes;
+    }
+
+    private void RequireFits(long bytes)
+    {
+        if (bytes > room.RequestBytesMax)
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge,
+                $"request too large for the server's memory: expected at most {room.RequestBytesMax} bytes, found {bytes}; split it");
+        }
+    }
 }

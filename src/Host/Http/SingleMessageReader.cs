@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
 using MiniMilvus.Core.Memory;
-using MiniMilvus.Transport;
 
 namespace MiniMilvus.Host.Http;
 
@@ -18,9 +17,9 @@ internal sealed class SingleMessageReader(PipeReader body, long messageBytes, Ca
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         var read = EndAfterMessage(await body.ReadAsync(cancellationToken));
-        if (read.IsCompleted || messageBytes > TransportLimits.RequestBytesMax)
+        if (read.IsCompleted)
         {
-            return read; // The library rejects an oversized message by its prefix.
+            return read;
         }
 
         using var transfer = call.BeginReceive();

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Grpc.Core;
 using Grpc.Net.Client;
 using MiniMilvus.Client;
 using MiniMilvus.Contracts;
@@ -77,15 +78,20 @@ public sealed class StalledClientTests(SmallServer server) : IClassFixture<Small
         await AssertReleasedAsync();
     }
 
-    [Fact]
-    public async Task Large_requests_that_wait_on_one_connection_do_not_block_the_running_ones()
+    [Theory]
+    [InlineData(18, false)] // The unread ones must not use up the connection's window.
+    [InlineData(80, true)]
+    public async Task Large_requests_on_one_connection_take_turns(int count, bool isCompressed)
     {
         var options = new GrpcChannelOptions { HttpHandler = Http2Handler.Create(), DisposeHttpClient = true };
         using var channel = GrpcChannel.ForAddress($"http://{server.Process.GrpcAddress}", options);
         var client = new MilvusService.MilvusServiceClient(channel);
         var request = new HasCollectionRequest { CollectionName = Docs, Base = new() { Properties = { ["pad"] = new('x', 5 << 20) } } };
-        var answers = await Task.WhenAll(Enumerable.Range(0, 18).Select(_ => client.HasCollectionAsync(request).ResponseAsync));
+        Metadata headers = isCompressed ? [new("grpc-internal-encoding-request", "gzip")] : [];
+        var calls = Enumerable.Range(0, count).Select(_ => client.HasCollectionAsync(request, headers).ResponseAsync);
+        var answers = await Task.WhenAll(calls).WaitAsync(TimeSpan.FromMinutes(3));
         Assert.All(answers, answer => Assert.True(answer.Value, answer.Status.Reason));
+        await AssertReleasedAsync();
     }
 
     [Fact]

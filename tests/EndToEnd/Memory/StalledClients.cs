@@ -11,7 +11,10 @@ internal sealed class StalledClients(string address) : IAsyncDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler
     {
-        UseProxy = false, EnableMultipleHttp2Connections = true, MaxResponseDrainSize = 0, ConnectCallback = ConnectAsync,
+        UseProxy = false,
+        EnableMultipleHttp2Connections = true,
+        MaxResponseDrainSize = 0,
+        ConnectCallback = ConnectAsync,
     })
     {
         Timeout = Timeout.InfiniteTimeSpan,
@@ -65,7 +68,9 @@ internal sealed class StalledClients(string address) : IAsyncDisposable
             var content = new Body(body, finishesRequest) { Headers = { ContentType = new(type) } };
             var request = new HttpRequestMessage(HttpMethod.Post, $"http://{address}/{path}")
             {
-                Version = version, VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = content,
+                Version = version,
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+                Content = content,
             };
             _calls.Add(_http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, _gone.Token));
             stalls.Add(Task.WhenAny(_calls[^1], content.Stalled.Task));
