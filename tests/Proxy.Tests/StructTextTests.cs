@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Proxy.Rest.Rows;
 
 namespace MiniMilvus.Proxy.Tests;
@@ -18,7 +19,7 @@ public sealed class StructTextTests
             ElementIndices = new LongArray { Data = { 3, 0 } },
         };
         var http = new DefaultHttpContext { Response = { Body = new MemoryStream() } };
-        await new RowWriter(takesInt64: true).Hits(found, "id").WriteAsync(http);
+        await new RowWriter(takesInt64: true).Hits(found, "id").WriteAsync(http, CallMemory.None, code: 0);
         var hits = JsonElement.Parse(((MemoryStream)http.Response.Body).ToArray()).GetProperty("data").EnumerateArray();
         Assert.Equal([(5, 3), (5, 0)], hits.Select(h => (h.GetProperty("id").GetInt32(), h.GetProperty("offset").GetInt32())));
     }
