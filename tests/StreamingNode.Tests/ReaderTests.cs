@@ -101,6 +101,24 @@ public sealed class ReaderTests
     }
 
     [Fact]
+    public async Task Open_transaction_is_reserved_as_it_grows() // (Q21)
+    {
+        await using var world = new OwnerWorld();
+        var owner = await world.OpenAsync();
+        await owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Delete(1), OwnerWorld.Rows(1, 1)], default);
+        var reserved = new List<long>();
+        var events = world.Reader(owner).ReadAsync(OwnerWorld.Channel.PChannel, LogPosition.Beginning, ReserveAsync, default);
+        var parts = await events.Where(e => e.Message?.Body is InsertBody or DeleteBody).Take(2).ToListAsync();
+        Assert.InRange(reserved.Max(), parts.Sum(e => MessageCodec.EncodedBytes(e.Message!)), long.MaxValue);
+
+        ValueTask ReserveAsync(long bytes)
+        {
+            reserved.Add(bytes);
+            return default;
+        }
+    }
+
+    [Fact]
     public async Task New_subscriber_on_an_idle_channel_receives_a_tick_immediately()
     {
         await using var world = new OwnerWorld();
