@@ -27,6 +27,9 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
 
     public bool IsOfMetadata { get; init; }
 
+    /// <summary>Whether the damaged part can be derived from intact data. No backup or repair may then lose a row (D9).</summary>
+    public bool IsDerived { get; init; }
+
     public bool IsOnLogStores => Files[0].Path.StartsWith("logstore", StringComparison.Ordinal);
 
     public bool IsLoss => Files[0].Bytes is null;
@@ -101,7 +104,12 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
                 "deletes" => DeleteFile,
                 _ => key.Contains("/index/") ? IndexFile : SegmentFile,
             };
-            var damage = new Damage(kind, "", []) { Collection = owner, IsOfMetadata = kind.Contains("metadata") };
+            var damage = new Damage(kind, "", [])
+            {
+                Collection = owner,
+                IsOfMetadata = kind.Contains("metadata"),
+                IsDerived = kind is IndexFile or BlockTable,
+            };
             var used = image.Files[path].AsSpan().LastIndexOfAnyExcept((byte)0) + 1; // Journals are preallocated.
             _found.Add((kind, () => used == 0 || random.Next(3) == 0 ? Lose(damage, [path]) : Flip(damage, [path], 0, used)));
 

@@ -22,6 +22,7 @@ internal sealed class DamagedCopy
     private const string Verifies = "D9 verify passes only if a server works", Silent = "D9 a server never hides a loss";
     private const string Advises = "D9 a destructive repair is the last resort", Repairs = "D9 a repair loses only what it announces";
     private const string Recovers = "D9 the advised repairs restore the service", Saves = "D9 a backup saves what a server can read";
+    private const string Derives = "D9 damage to derived data loses no row";
 
     private readonly Original _original;
     private readonly Damage _damage;
@@ -47,6 +48,9 @@ internal sealed class DamagedCopy
     /// <summary>The storage after a repair of the log, before and after a server has used it.</summary>
     public List<Original> Repaired { get; } = [];
 
+    /// <summary>After an earlier round, the remains of its damage may still cost rows.</summary>
+    private bool MustLoseNothing => _damage.IsDerived && _original.Repaired is null;
+
     public static string RepairedBy(string repair) => $"damage was repaired by `repair {repair}`";
 
     /// <summary>Runs the commands that only read, and then a server.</summary>
@@ -58,6 +62,13 @@ internal sealed class DamagedCopy
         foreach (var repair in (string[])[RotOperator.Metadata, RotOperator.Log, RotOperator.Cut, RotOperator.Segments])
         {
             plans.AddRange((await _operator.RepairAsync(repair, accepts: false)).Lines);
+        }
+
+        if (MustLoseNothing)
+        {
+            // Without an announcement or a gap, the other checks require every row.
+            Require(Derives, plans.Find(RowHistory.IsDestructive));
+            Require(Derives, backup.Code == 0 ? null : $"the backup is incomplete; {backup}");
         }
 
         var expected = _history.Copy();
@@ -111,7 +122,7 @@ internal sealed class DamagedCopy
 
         // An unconfirmed end of a log that is lost leaves no trace. On a disk that recovers, a damaged one looks like a torn write (W16).
         var isTorn = _world.Options.Deployment == Deployment.Folder ? !verified.Says(" 0 torn tails") : isEarly;
-        if (_damage.UnconfirmedFrom is { } first && (_damage.IsLoss || isTorn))
+        if (!MustLoseNothing && _damage.UnconfirmedFrom is { } first && (_damage.IsLoss || isTorn))
         {
             _history.AllowLoss(change => change.Log == _damage.Log && change.Tick >= first);
         }
@@ -209,6 +220,7 @@ internal sealed class DamagedCopy
 
     private async Task ServeRepairedAsync(Rows servable, List<string> announced, bool repairsLog, string context)
     {
+        Require(Derives, MustLoseNothing ? announced.Find(RowHistory.IsDestructive) : null);
         announced.ForEach(_history.Announce);
         var (image, failures) = (repairsLog ? await StorageImage.TakeAsync(_world) : null, CompactionFailures());
         await _server.StartAsync();
