@@ -92,6 +92,23 @@ internal sealed class BlockTable
     /// <summary>The size of a run of rows, to within a block.</summary>
     public long BytesBetween(int first, int last) => BlockOf(last).Values.Start - BlockOf(first).Values.Start + OffsetBytes(last - first);
 
+    /// <summary>Marks the rows of every block that is damaged or cut off.</summary>
+    public void MarkDamagedRows(ReadOnlySpan<byte> file, Span<bool> isDamaged)
+    {
+        for (var index = 0; index < Count; index++)
+        {
+            var block = BlockAt(index);
+            if (block.Values.End > file.Length
+                || ChecksumOf(block.Validity.In(file), block.Offsets.In(file), block.Values.In(file)) != block.Checksum)
+            {
+                isDamaged[block.FirstRow..block.EndRow].Fill(true);
+            }
+        }
+    }
+
+    private static uint ChecksumOf(ReadOnlySpan<byte> validity, ReadOnlySpan<byte> offsets, ReadOnlySpan<byte> values) =>
+        Crc32C.Finish(Crc32C.Append(Crc32C.Append(Crc32C.Append(Crc32C.Start, validity), offsets), values));
+
     private Block BlockAt(int index)
     {
         var (first, from) = index == 0 ? (0, 0) : EndOf(index - 1);
@@ -163,7 +180,7 @@ internal sealed class BlockTable
     {
         public void Verify(string path, ReadOnlySpan<byte> validity, ReadOnlySpan<byte> offsets, ReadOnlySpan<byte> values)
         {
-            var found = Crc32C.Finish(Crc32C.Append(Crc32C.Append(Crc32C.Append(Crc32C.Start, validity), offsets), values));
+            var found = ChecksumOf(validity, offsets, values);
             if (found != Checksum)
             {
                 throw MiniMilvusException.Corrupted(
@@ -175,5 +192,7 @@ internal sealed class BlockTable
     internal readonly record struct Extent(long Start, long Bytes)
     {
         public long End => Start + Bytes;
+
+        public ReadOnlySpan<byte> In(ReadOnlySpan<byte> file) => Bytes == 0 ? [] : file.Slice((int)Start, (int)Bytes);
     }
 }

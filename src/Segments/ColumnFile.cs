@@ -17,7 +17,7 @@ public static class ColumnFile
     public const int FormatVersion = 2;
     public const int HeaderBytes = 96;
     private const int NarrowVersion = 3;
-    private static ReadOnlySpan<byte> Magic => "MMCOLUMN"u8;
+    internal static ReadOnlySpan<byte> Magic => "MMCOLUMN"u8;
 
     public static ReadOnlyMemory<byte> Encode(Column column)
     {

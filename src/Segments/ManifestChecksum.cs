@@ -22,6 +22,15 @@ internal static class ManifestChecksum
         return [.. content, .. Property, .. Encoding.ASCII.GetBytes(text)];
     }
 
+    /// <summary>Cuts off what can follow a manifest: a zero byte and columns, or the footer of a local file.</summary>
+    public static ReadOnlySpan<byte> Trim(ReadOnlySpan<byte> content)
+    {
+        var zero = content.IndexOf((byte)0);
+        var text = zero < 0 ? content : content[..zero];
+        var brace = text.LastIndexOf((byte)'}');
+        return brace < 0 ? text : text[..(brace + 1)];
+    }
+
     /// <returns>False when there is no checksum.</returns>
     /// <exception cref="MiniMilvusException">Corrupted: the bytes are not those that the checksum was made of.</exception>
     public static bool Require(ReadOnlySpan<byte> json, string name)

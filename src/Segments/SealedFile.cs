@@ -70,6 +70,21 @@ internal static class SealedFile
     public static bool IsIntact(ReadOnlySpan<byte> footer, uint checksum) =>
         checksum == WholeChecksum(footer) && !footer[4..8].ContainsAnyExcept((byte)0) && footer[8..].SequenceEqual(EndMagic);
 
+    /// <summary>Cuts off what follows a file, going by its unverified header. Without a plausible header, it cuts nothing.</summary>
+    public static ReadOnlyMemory<byte> Trim(ReadOnlyMemory<byte> bytes)
+    {
+        if (bytes.Length < HeaderBytes)
+        {
+            return bytes;
+        }
+
+        var header = bytes.Span;
+        var length = BinaryPrimitives.ReadInt32LittleEndian(header[12..]) + BinaryPrimitives.ReadInt64LittleEndian(header[24..]);
+        return length >= HeaderBytes && length <= bytes.Length - FooterBytes ? bytes[..(int)(length + FooterBytes)] : bytes;
+    }
+
+    public static long SubjectOf(ReadOnlySpan<byte> file) => BinaryPrimitives.ReadInt64LittleEndian(file[16..]);
+
     /// <summary>The next column of a content, with the file's name in its errors.</summary>
     public static Column Column(ref ReadOnlyMemory<byte> content, string name)
     {
@@ -121,7 +136,7 @@ internal static class SealedFile
                 + $"content {content}");
         }
 
-        var of = BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]);
+        var of = SubjectOf(bytes);
         return of == subject
             ? file[expectedHeader..^FooterBytes]
             : throw MiniMilvusException.Corrupted($"{name}: expected the file of {subject}, found that of {of}");

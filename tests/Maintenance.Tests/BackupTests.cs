@@ -378,8 +378,7 @@ public sealed class BackupTests
     {
         await using var world = await LoggedWorld.StartAsync();
         var segment = await world.BeginSegmentAsync();
-        await world.InsertAsync(segment, 1);
-        var record = await world.FlushAsync(segment);
+        var record = await world.FlushAsync(segment, _ => [new(1, world.Tick)]); // The log does not have it.
         world.Lose(record);
         var store = new MemoryObjectStore();
         var refused = await Assert.ThrowsAsync<MiniMilvusException>(() => world.BackUpAsync(store, new BackupPoint.Latest()));

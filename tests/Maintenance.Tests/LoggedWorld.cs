@@ -400,7 +400,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
     public async Task<RepairSource> ReadForRepairAsync() => new((await MetadataAsync(Never))!, Objects, null, _ => Inspector);
 
     public void Lose(SegmentRecord record) =>
-        File.Delete(Directory.EnumerateFiles(_folder.Path, Path.GetFileName(record.ManifestPath), SearchOption.AllDirectories).Single());
+        Directory.Delete(Path.Combine(_folder.Path, "objects", Path.GetDirectoryName(record.ManifestPath)!), recursive: true);
 
     public async Task<(LogVerifier Comparison, string[] Lines)> CompareAsync(long batchBytes = LogVerifier.BatchBytesMax)
     {

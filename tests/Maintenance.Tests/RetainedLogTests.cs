@@ -138,8 +138,7 @@ public sealed class RetainedLogTests
     {
         await using var world = await LoggedWorld.StartAsync();
         var lost = await world.BeginSegmentAsync();
-        await world.InsertAsync(lost, 7, 8);
-        world.Lose(await world.FlushAsync(lost));
+        world.Lose(await world.FlushAsync(lost, _ => [new(7, world.Tick), new(8, world.Tick)])); // The log does not have them.
         await FlushOneAsync(world);
 
         var (keys, manifest) = await BackUpAsync(world);

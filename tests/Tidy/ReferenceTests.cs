@@ -28,7 +28,7 @@ public sealed class ReferenceTests
         ["Proxy"] = ["Core", "Contracts", "Storage", "Segments", "Analysis", "Import"],
         ["Import"] = ["Core", "Contracts"],
         ["Client"] = ["Core", "Contracts"],
-        ["Maintenance"] = ["Core", "Contracts", "Storage", "Segments", "Woodpecker"],
+        ["Maintenance"] = ["Core", "Contracts", "Storage", "Segments", "Analysis", "Woodpecker"],
         ["Engine"] = ["Core", "Contracts", "Storage", "Segments", "Index", "Woodpecker", "Coordinator", "Proxy", "StreamingNode",
             "QueryNode", "DataNode", "Maintenance", "Analysis", "Transport", "LiveView", "Import"],
         ["Host"] = ["Engine"],

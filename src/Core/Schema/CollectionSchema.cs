@@ -31,4 +31,7 @@ public sealed record CollectionSchema
     /// <summary>Whether a field or an array of structs has the name.</summary>
     public bool IsTaken(string name) => Fields.Any(f => f.Name == name || f.Struct?.Name == name);
     public FieldSchema? Find(FieldId id) => Fields.FirstOrDefault(f => f.Id == id);
+
+    /// <summary>Whether a function computes the field from other fields of its row.</summary>
+    public bool IsFunctionOutput(FieldId id) => Find(id)?.Function is not null;
 }

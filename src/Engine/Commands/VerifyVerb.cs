@@ -5,6 +5,7 @@ using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Engine.Commands;
 
@@ -35,6 +36,12 @@ internal static class VerifyVerb
             }
 
             await SayAsync(found.Problem);
+            if (found is { Problem: not null, Key: { } key } && ObjectPaths.IsIndexFile(ObjectPaths.IndexFileOf(key)))
+            {
+                await output.WriteLineAsync($"a running server rebuilds the index '{key}' from its rows");
+                continue;
+            }
+
             repairs.UnionWith(found.Problem is null ? [] : [found.Key is null ? "log" : "segments"]);
             if (found.Note is { } note)
             {
@@ -44,7 +51,7 @@ internal static class VerifyVerb
 
         foreach (var repair in repairs)
         {
-            await output.WriteLineAsync($"`minimilvus repair {repair}` shows what is lost, and saves the rest");
+            await output.WriteLineAsync($"`minimilvus repair {repair}` shows what it can rebuild, and whether any rows are lost");
         }
 
         var comparison = new LogVerifier(deployment.Logs, deployment.Store, deployment.Metadata.ReadAsync);

@@ -40,7 +40,7 @@ internal static partial class CommandLine
         return new Command("repair", "Repair a deployment; without a confirming option, only show what would change")
         {
             log,
-            WithPlan(new("segments", "Read all segment and delete files: recheck restored ones and discard lost ones"), load,
+            WithPlan(new("segments", "Read all segment and delete files: rebuild damaged ones and discard lost ones"), load,
                 (_, ct) => new(source => new SegmentRepair(source).PlanAsync(ct))),
             WithPlan(new("metadata", "Verify and accept metadata that is older than its data, as in a copy of a running server"), load,
                 (_, ct) => new(source => new MetadataRepair(source).PlanAsync(ct), AcceptsOldMetadata: true)),

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
@@ -28,17 +27,18 @@ internal sealed class BackupWriter(CollectionRecord collection, IObjectStore tar
         }
 
         Observe(rows.PrimaryKeyColumn);
-        Add(await SegmentWriter.WriteAsync(target, Origin(fresh.Channel, fresh.Partition, fresh.Start, fresh.End), rows, fresh.Ticks, ct));
+        var origin = Origin(fresh.Channel, fresh.Partition, fresh.Start, fresh.End);
+        var stored = new RowBatch(rows.PrimaryKeyColumn.Field, rows.Columns.RemoveAll(column => !IsStored(column.Field)));
+        Add(await SegmentWriter.WriteAsync(target, origin, stored, fresh.Ticks, ct));
     }
 
     public async Task AddAsync(SealedRows source, CancellationToken ct)
     {
-        var (segment, reader, ticks, rows) = source;
+        var (segment, fields, readColumn, ticks, rows) = source;
         var origin = Origin(segment.Channel, segment.Partition, segment.Start, segment.End);
-        ImmutableArray<FieldId> fields = [.. reader.Manifest.Files.Select(f => f.Field).Where(f => f != FieldId.Timestamp)];
-        Add(await SegmentWriter.WriteAsync(target, origin, reader.Manifest.PrimaryKey, fields, async (field, token) =>
+        Add(await SegmentWriter.WriteAsync(target, origin, source.Keys.Field, [.. fields.Where(IsStored)], async (field, token) =>
         {
-            var column = await reader.ReadColumnAsync(field, token);
+            var column = await readColumn(field, token);
             return Observe(rows is null ? column : column.Take(rows));
         }, ticks, ct));
     }
@@ -80,6 +80,9 @@ internal sealed class BackupWriter(CollectionRecord collection, IObjectStore tar
         return highest;
     }
 
+    /// <summary>The ticks are passed separately, and the server that restores the rows computes their function outputs.</summary>
+    private bool IsStored(FieldId field) => field != FieldId.Timestamp && !collection.Schema.IsFunctionOutput(field);
+
     private SegmentOrigin Origin(VChannel channel, PartitionId partition, LogPosition start, LogPosition end) =>
         new(new SegmentId(_segments.Count + 1), collection.Id, partition, channel, collection.Schema.Version, Term.None, attempt, start,
             end);
@@ -88,7 +91,10 @@ internal sealed class BackupWriter(CollectionRecord collection, IObjectStore tar
     {
         var written = file.Manifest;
         _segments.Add(new BackupSegment(
-            file.Path, Crc32C.Of(written.Encode()), written.Channel, written.Partition, written.Rows, written.MinTick, written.MaxTick));
+            file.Path, Crc32C.Of(written.Encode()), written.Channel, written.Partition, written.Rows, written.MinTick, written.MaxTick)
+        {
+            Bytes = written.Bytes,
+        });
     }
 
     private Column Observe(Column column)

@@ -6,6 +6,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Maintenance.Recovery;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Backups;
@@ -15,9 +16,13 @@ using MiniMilvus.Woodpecker.Inspection;
 
 namespace MiniMilvus.Maintenance.Backups;
 
+/// <summary>Reads one column of a segment, with all its rows.</summary>
+internal delegate ValueTask<Column> ColumnSource(FieldId field, CancellationToken ct);
+
 /// <summary>Rows of a sealed segment that are there at the tick of a cut.</summary>
 /// <param name="Rows">Null = all.</param>
-internal sealed record SealedRows(SegmentRecord Segment, SegmentReader Reader, ReadOnlyMemory<long> Ticks, int[]? Rows)
+internal sealed record SealedRows(
+    SegmentRecord Segment, IEnumerable<FieldId> Fields, ColumnSource ReadColumnAsync, ReadOnlyMemory<long> Ticks, int[]? Rows)
 {
     /// <summary>The keys of all rows of the segment.</summary>
     public required Column Keys { get; init; }
@@ -27,7 +32,7 @@ internal sealed record SealedRows(SegmentRecord Segment, SegmentReader Reader, R
 /// A snapshot of some collections at one tick and one catalog revision: sealed segments, delete files, and the log after the checkpoints.
 /// It is read-only and works whether or not the server is running. Each log is read twice, however many collections share it: first to find
 /// its end and its deletes, then up to the same end for its rows, so both passes exclude a transaction that becomes durable between them.
-/// Memory holds the deleted keys and the keys, ticks and one column of one segment.
+/// Memory holds the deleted keys and the keys, ticks and one column of one segment, or all of a damaged one.
 /// </summary>
 internal sealed class CollectionCut
 {
@@ -118,7 +123,7 @@ internal sealed class CollectionCut
         foreach (var segment in _catalog.SegmentsOf(collection.Id).Values
             .Where(s => s.State == SegmentState.Flushed && s.MinTick <= Tick && Has(collection, s.Partition)))
         {
-            await SkipDamageAsync(collection.Id, segment.ManifestPath, $"up to {segment.Rows} rows are missing", async () =>
+            try
             {
                 var reader = await SegmentReader.OpenAsync(_source.Files, segment.ManifestPath, ct);
                 if (reader.Manifest.Segment != segment.StoredId || reader.Manifest.Rows != segment.Rows)
@@ -127,15 +132,36 @@ internal sealed class CollectionCut
                         + $"found {reader.Manifest.Rows} of segment {reader.Manifest.Segment}");
                 }
 
-                var ticks = await reader.ReadTicksAsync(ct);
-                var keys = await reader.ReadColumnAsync(reader.Manifest.PrimaryKey, ct);
-                var rows = deleted.RowsLeft(segment.Partition, keys, ticks.Span, segment.RowsUntil.Value);
-                if (rows is not { Length: 0 })
+                var fields = reader.Manifest.Files.Select(file => file.Field);
+                await TakeAsync(segment, fields, reader.ReadColumnAsync, await reader.ReadTicksAsync(ct));
+            }
+            catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
+            {
+                await RequireInUseAsync(segment.ManifestPath, e, ct);
+                var recovered = await new SegmentRecovery(_catalog, collection.Schema, _source.Files, LogOf(segment.Channel))
+                    .ReadAsync(segment, ct);
+                if (recovered.LostRows > 0)
                 {
-                    var ticksLeft = rows is null ? ticks : rows.Select(r => ticks.Span[r]).ToArray();
-                    await take(new SealedRows(segment, reader, ticksLeft, rows) { Keys = keys });
+                    await RequireInUseAsync(segment.ManifestPath, e, ct);
+                    AddGap(collection.Id, $"up to {recovered.LostRows} rows are missing", e);
                 }
-            }, ct);
+
+                if (recovered.Rows is var (rows, ticks))
+                {
+                    await TakeAsync(segment, rows.Columns.Select(column => column.Field), (field, _) => new(rows.Find(field)!), ticks);
+                }
+            }
+        }
+
+        async Task TakeAsync(SegmentRecord segment, IEnumerable<FieldId> fields, ColumnSource readColumn, ReadOnlyMemory<long> ticks)
+        {
+            var keys = await readColumn(collection.Schema.PrimaryKey.Id, ct);
+            var rows = deleted.RowsLeft(segment.Partition, keys, ticks.Span, segment.RowsUntil.Value);
+            if (rows is not { Length: 0 })
+            {
+                var ticksLeft = rows is null ? ticks : rows.Select(r => ticks.Span[r]).ToArray();
+                await take(new SealedRows(segment, fields, readColumn, ticksLeft, rows) { Keys = keys });
+            }
         }
     }
 
@@ -217,22 +243,15 @@ internal sealed class CollectionCut
         || before.Aliases.Any(alias => !after.Aliases.ContainsKey(alias.Key) && selected.Exists(c => c.Id == alias.Value.Collection));
 
     /// <summary>An unreadable file is damage only if the catalog still references it. Otherwise the backup must restart.</summary>
-    private async Task SkipDamageAsync(CollectionId collection, string path, string effect, Func<Task> read, CancellationToken ct)
+    private async Task RequireInUseAsync(string path, MiniMilvusException error, CancellationToken ct)
     {
-        try
+        if (!ObjectCheck.Named(await _source.ReadMetadataAsync(ct)).Contains(path))
         {
-            await read();
-        }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
-        {
-            if (!ObjectCheck.Named(await _source.ReadMetadataAsync(ct)).Contains(path))
-            {
-                throw MiniMilvusException.Unavailable($"the server replaced a file during the backup: {e.Message}", e);
-            }
-
-            AddGap(collection, effect, e);
+            throw MiniMilvusException.Unavailable($"the server replaced a file during the backup: {error.Message}", error);
         }
     }
+
+    private StoredLog LogOf(VChannel shard) => new(_source.Logs, _sources.Find(source => source.Log.Name == shard.PChannel.Name).Log);
 
     private void AddGap(CollectionId collection, string effect, MiniMilvusException damage) =>
         _gaps.Add(_source.SkipsDamage ? (collection, $"{effect}: {damage.Message}") : throw damage);
@@ -274,14 +293,10 @@ internal sealed class CollectionCut
     {
         foreach (var (file, deleted) in _shards.SelectMany(s => _catalog.DeleteFilesOf(s.Key).Values, (s, f) => (f, s.Value.Deleted)))
         {
-            await SkipDamageAsync(file.Collection, file.Path, $"up to {file.Deletes} deletes are missing", async () =>
+            if (await ReadDeleteFileAsync(file, ct) is { } batch)
             {
-                var batch = await DeleteFile.ReadAsync(_source.Files, file, ct);
-                for (var i = 0; i < batch.Count; i++)
-                {
-                    deleted.Add(new PartitionId(batch.Partitions.Span[i]), batch.Keys, i, batch.TickOf(i), batch.BeforeOf(i));
-                }
-            }, ct);
+                deleted.Add(batch, file.Inherited?.Until ?? Timestamp.Max);
+            }
         }
 
         foreach (var (log, from) in _sources)
@@ -297,15 +312,32 @@ internal sealed class CollectionCut
                 until = message.Position.Next;
                 if (message.Body is DeleteBody delete)
                 {
-                    var deleted = _shards[message.Channel!.Value].Deleted;
-                    for (var i = 0; i < delete.Keys.Count; i++)
-                    {
-                        deleted.Add(delete.Partition, delete.Keys, i, message.CommitTick, delete.BeforeIn(message));
-                    }
+                    _shards[message.Channel!.Value].Deleted.Add(message, delete);
                 }
             }
 
             _until[new PChannel(log.Name)] = until;
+        }
+    }
+
+    /// <summary>Returns null if the deletes are lost.</summary>
+    private async Task<DeleteBatch?> ReadDeleteFileAsync(DeleteFileRecord file, CancellationToken ct)
+    {
+        try
+        {
+            return await DeleteFile.ReadAsync(_source.Files, file, ct);
+        }
+        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
+        {
+            var recovery = new DeleteRecovery(_catalog, _source.Files, LogOf(file.Channel));
+            var recovered = await recovery.ReadAsync([file], ct);
+            await RequireInUseAsync(file.Path, e, ct);
+            if (recovered is null && !recovery.IsObsolete(file))
+            {
+                AddGap(file.Collection, $"up to {file.Deletes} deletes are missing", e);
+            }
+
+            return recovered;
         }
     }
 

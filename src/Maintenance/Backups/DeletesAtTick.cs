@@ -1,6 +1,8 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Segments;
 
 namespace MiniMilvus.Maintenance.Backups;
 
@@ -14,7 +16,27 @@ internal sealed class DeletesAtTick(Timestamp at, Timestamp expired = default)
 {
     private readonly Dictionary<PartitionId, Dictionary<PrimaryKey, ulong>> _latest = [];
 
-    public void Add(PartitionId partition, Column keys, int index, Timestamp tick, Timestamp before)
+    public void Add(LogMessage message, DeleteBody delete)
+    {
+        for (var i = 0; i < delete.Keys.Count; i++)
+        {
+            Add(delete.Partition, delete.Keys, i, message.CommitTick, delete.BeforeIn(message));
+        }
+    }
+
+    /// <param name="until">Later deletes are left out: they belong to the source of a fork (F1).</param>
+    public void Add(DeleteBatch batch, Timestamp until)
+    {
+        for (var i = 0; i < batch.Count; i++)
+        {
+            if (batch.TickOf(i) <= until)
+            {
+                Add(new PartitionId(batch.Partitions.Span[i]), batch.Keys, i, batch.TickOf(i), batch.BeforeOf(i));
+            }
+        }
+    }
+
+    private void Add(PartitionId partition, Column keys, int index, Timestamp tick, Timestamp before)
     {
         if (tick > at)
         {

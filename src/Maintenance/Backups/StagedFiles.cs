@@ -27,7 +27,8 @@ internal sealed class StagedFiles(IObjectStore source) : IObjectStore
         {
             try
             {
-                var columns = (await SegmentReader.OpenAsync(this, manifest, ct)).Manifest.Files.Select(f => f.Path);
+                var columns = (await SegmentReader.OpenAsync(this, manifest, ct)).Manifest.Files
+                    .Where(f => !collection.Schema.IsFunctionOutput(f.Field)).Select(f => f.Path);
                 foreach (var key in columns.Prepend(manifest).Where(key => !_copies.ContainsKey(key)))
                 {
                     await target.PutAsync(Prefix + key, new(await source.GetAsync(key, ct)), PutCondition.Always, ct);
@@ -52,6 +53,9 @@ internal sealed class StagedFiles(IObjectStore source) : IObjectStore
 
     public ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) =>
         _copies.TryGetValue(key, out var target) ? target.GetAsync(Prefix + key, ct) : source.GetAsync(key, ct);
+
+    ValueTask<ReadOnlyMemory<byte>> IObjectStore.GetUnverifiedAsync(string key, CancellationToken ct) =>
+        _copies.ContainsKey(key) ? GetAsync(key, ct) : source.GetUnverifiedAsync(key, ct);
 
     public ValueTask<ReadOnlyMemory<byte>> GetRangeAsync(string key, long offset, long bytes, CancellationToken ct) =>
         _copies.TryGetValue(key, out var target)

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Messages;
@@ -26,6 +25,7 @@ internal sealed class MetadataRepair(RepairSource source)
     private const string UseBackup = "save each collection with `minimilvus backup`, and restore it into a new deployment";
 
     private readonly CatalogSnapshot _catalog = CatalogSnapshot.Of(source.Metadata);
+    private readonly PersistedLimits _limits = new(source.Metadata);
     private readonly List<RepairStep> _steps = [];
     private readonly List<(string Key, byte[]? Content)> _outdated = [];
     private Timestamp _lastTick;
@@ -72,7 +72,7 @@ internal sealed class MetadataRepair(RepairSource source)
         }
 
         evidence ??= marks.Count == 0 ? hidden.Evidence : null;
-        if ((evidence ?? (_lastId >= (long)LimitOf(CatalogKeys.Ids) ? $"a log has the id {_lastId}" : null)) is not { } reason)
+        if ((evidence ?? (_lastId >= (long)_limits.Of(CatalogKeys.Ids) ? $"a log has the id {_lastId}" : null)) is not { } reason)
         {
             return renamed;
         }
@@ -87,8 +87,8 @@ internal sealed class MetadataRepair(RepairSource source)
             Objects = _outdated,
             Records =
             [
-                Raise(CatalogKeys.Ids, Math.Max(LimitOf(CatalogKeys.Ids), (ulong)_lastId) + (ulong)(_rows + IdMargin)),
-                Raise(CatalogKeys.Tso, Math.Max(LimitOf(CatalogKeys.Tso), _lastTick.Value + 1)),
+                _limits.Raise(CatalogKeys.Ids, Math.Max(_limits.Of(CatalogKeys.Ids), (ulong)_lastId) + (ulong)(_rows + IdMargin)),
+                _limits.Raise(CatalogKeys.Tso, Math.Max(_limits.Of(CatalogKeys.Tso), _lastTick.Value + 1)),
                 .. marks.Where(m => !counters.Exists(m.IsReachedBy)).GroupBy(m => m.MetaKey, m => m.Count)
                     .Select(mark => new MetaOperation.Put(mark.Key, CatalogCodec.Encode(mark.Max()))),
             ],
@@ -199,17 +199,5 @@ internal sealed class MetadataRepair(RepairSource source)
         var isSound = _steps.TrueForAll(step => step.Needs == Consent.Change);
         var text = $"NEWER {newer.Count} files belong to later segments; they are " + (isSound ? "deleted" : "left in place, unused");
         _steps.AddRange(newer.Count > 0 ? [new(Consent.Change, text) { Objects = isSound ? newer : [] }] : []);
-    }
-
-    /// <summary>A limit is followed by the epoch of its owner; both are big-endian.</summary>
-    private byte[] ValueOf(string key) => source.Metadata.Entries.FirstOrDefault(e => e.Key == key)?.Value.ToArray() ?? new byte[16];
-
-    private ulong LimitOf(string key) => BinaryPrimitives.ReadUInt64BigEndian(ValueOf(key));
-
-    private MetaOperation.Put Raise(string key, ulong limit)
-    {
-        var value = ValueOf(key);
-        BinaryPrimitives.WriteUInt64BigEndian(value, limit);
-        return new(key, value);
     }
 }

@@ -30,10 +30,18 @@ internal sealed record RepairStep(Consent Needs, string Text)
     /// <summary>Null content deletes the object.</summary>
     public IReadOnlyList<(string Key, byte[]? Content)> Objects { get; init; } = [];
 
+    /// <summary>Writes objects that are too large to be held by a plan.</summary>
+    public Func<IObjectStore, CancellationToken, Task>? WriteFiles { get; init; }
+
     /// <summary>The records change last, so that an interrupted repair is planned again.</summary>
     /// <param name="meta">Only needed if a step changes records.</param>
     public static async Task ApplyAsync(List<RepairStep> steps, IMetaStore? meta, IObjectStore objects, CancellationToken ct)
     {
+        foreach (var step in steps.Where(step => step.WriteFiles is not null))
+        {
+            await step.WriteFiles!(objects, ct);
+        }
+
         foreach (var (key, content) in steps.SelectMany(step => step.Objects))
         {
             await (content is null

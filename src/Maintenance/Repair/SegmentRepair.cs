@@ -1,28 +1,32 @@
+using MiniMilvus.Analysis;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Maintenance.Recovery;
 using MiniMilvus.Segments;
-using MiniMilvus.Segments.Compaction;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
-using MiniMilvus.Woodpecker;
-using MiniMilvus.Woodpecker.Inspection;
+using MiniMilvus.Storage.Objects;
 using static System.FormattableString;
 
 namespace MiniMilvus.Maintenance.Repair;
 
 /// <summary>
-/// Plans <c>repair segments</c>. Every segment and delete file in use is read, and its record is made to agree with the result.
+/// Plans <c>repair segments</c>. Every segment and delete file in use is read, and its record is made to agree with the result, also in the
+/// forks and snapshots that share it. Index files are left to the server, which rebuilds them.
 /// <code>
-/// intact again             no longer marked as damaged
-/// damaged, in the log      marked, so that the server rebuilds it
-/// damaged, not in the log  discarded, also from the forks and snapshots that share it
+/// intact again               no longer marked as damaged
+/// damaged, something left    written again under a new name, from its intact parts and the log (D9)
+/// damaged, nothing left      discarded
 /// </code>
 /// </summary>
 internal sealed class SegmentRepair(RepairSource source)
 {
     private readonly CatalogSnapshot _catalog = CatalogSnapshot.Of(source.Metadata);
+    private readonly PersistedLimits _limits = new(source.Metadata);
+    private long? _nextId;
 
     public async Task<List<RepairStep>> PlanAsync(CancellationToken ct)
     {
@@ -41,12 +45,6 @@ internal sealed class SegmentRepair(RepairSource source)
         return [.. steps.OfType<RepairStep>()];
     }
 
-    /// <summary>Whether no server reads the file. Rows that are not flushed yet lie above the checkpoint.</summary>
-    public static bool IsObsolete(CatalogSnapshot catalog, DeleteFileRecord file) =>
-        file.Inherited is null && file.Until <= catalog.CheckpointOf(file.Channel)?.Position
-        && !catalog.SegmentsOf(file.Collection).Values
-            .Any(s => s.State == SegmentState.Flushed && s.Channel == file.Channel && CompactionPlanner.Concerns(file, s));
-
     private static MetaOperation Put(SegmentRecord segment) =>
         new MetaOperation.Put(CatalogKeys.Segment(segment.Collection, segment.Id), CatalogCodec.Encode(segment));
 
@@ -55,6 +53,15 @@ internal sealed class SegmentRepair(RepairSource source)
     private static MetaOperation Put(DeleteFileRecord file) => new MetaOperation.Put(KeyOf(file), CatalogCodec.Encode(file));
 
     private static string TimeOf(Core.Time.Timestamp tick) => $"{DateTimeOffset.FromUnixTimeMilliseconds(tick.UnixMilliseconds):u}";
+
+    private static string DescribeLoss(SegmentRecord segment, long rows)
+    {
+        var keys = segment.Keys is { } range ? Invariant($" with keys from {range.First} to {range.Last}") : "";
+        return $"loses up to {rows} rows{keys}, written from {TimeOf(segment.MinTick)} to {TimeOf(segment.MaxTick)}";
+    }
+
+    private static MiniMilvusException Changed(string name) =>
+        MiniMilvusException.Conflict(ErrorReason.NotReady, $"{name} has changed since the repair was planned; repeat the command");
 
     /// <summary>Any other error ends the plan: a file that cannot be read now is not known to be lost (W11).</summary>
     private static async Task<string?> FindDamageAsync(Func<Task> read)
@@ -79,21 +86,49 @@ internal sealed class SegmentRepair(RepairSource source)
                 : new(Consent.Change, $"RESTORED {name} is intact") { Records = copies.ConvertAll(s => Put(s with { IsDamaged = false })) };
         }
 
-        var known = _catalog.SegmentsOf(segment.Collection);
-        if (new Lineage(known).AncestorsOf(segment).Append(segment.Id).All(id => known.GetValueOrDefault(id) is { Inherited: null })
-            && await IsInLogAsync(segment.Channel, segment.Start, new[] { segment.End, segment.DeletesUntil }.Max(), ct))
+        var recovery = new SegmentRecovery(_catalog, SchemaOf(segment.Collection), source.Objects, await LogOfAsync(segment.Channel, ct));
+        var recovered = await recovery.ReadAsync(segment, ct);
+        if (recovered.Rows is null)
         {
-            return new(Consent.Change, $"DAMAGED {name}: {problem}; the server will rebuild it from the log")
+            return new(Consent.DataLoss, $"LOST {name}: {problem}; discarding it {DescribeLoss(segment, segment.Rows)}")
             {
-                Records = [Put(segment with { IsDamaged = true })],
+                Records = copies.ConvertAll(s => Put(s with { State = SegmentState.Dropped, IsDamaged = false })),
             };
         }
 
-        var keys = segment.Keys is { } range ? Invariant($" with keys from {range.First} to {range.Last}") : "";
-        return new(Consent.DataLoss, $"LOST {name}: {problem}; discarding it loses up to {segment.Rows} rows{keys}, "
-            + $"written from {TimeOf(segment.MinTick)} to {TimeOf(segment.MaxTick)}")
+        // A plan can cover more rows than fit into memory, so it keeps only the manifest, and reads the rows again when it is applied.
+        var attempt = await AllocateIdAsync(ct);
+        var (manifest, path) = await WriteAsync(new MemoryObjectStore(), segment, recovered, attempt, ct);
+        var keepsIndexes = recovered.IsIdentical;
+        var rewritten = copies.Select(copy => Put(copy with
         {
-            Records = copies.ConvertAll(s => Put(s with { State = SegmentState.Dropped, IsDamaged = false })),
+            ManifestPath = path,
+            Rows = manifest.Rows,
+            Bytes = manifest.Bytes,
+            MinTick = manifest.MinTick,
+            MaxTick = manifest.MaxTick,
+            SchemaVersion = manifest.SchemaVersion,
+            IsSmall = manifest.Files[0].IsEmbedded,
+            IsDamaged = false,
+            Indexes = keepsIndexes ? copy.Indexes : [],
+        }));
+        RepairStep step = recovered.LostRows == 0
+            ? new(Consent.Change, $"DAMAGED {name}: {problem}; it is written again with all its rows")
+            : new(Consent.DataLoss, $"LOST {name}: {problem}; "
+                + $"writing it again keeps {manifest.Rows} rows and {DescribeLoss(segment, recovered.LostRows)}");
+        return step with
+        {
+            Records = [Reserve(attempt), .. rewritten],
+            WriteFiles = async (objects, token) =>
+            {
+                var again = await recovery.ReadAsync(segment, token);
+                if (again.Rows?.Count != manifest.Rows)
+                {
+                    throw Changed(name);
+                }
+
+                await WriteAsync(objects, segment, again, attempt, token);
+            },
         };
     }
 
@@ -106,15 +141,27 @@ internal sealed class SegmentRepair(RepairSource source)
                 : new(Consent.Change, $"RESTORED {name} is intact") { Records = copies.ConvertAll(f => Put(f with { IsDamaged = false })) };
         }
 
-        if (file.Inherited is null && await IsInLogAsync(file.Channel, file.From, file.Until, ct))
+        var recovery = new DeleteRecovery(_catalog, source.Objects, await LogOfAsync(file.Channel, ct));
+        if (await recovery.ReadAsync(copies, ct) is { } batch)
         {
-            return new(Consent.Change, $"DAMAGED {name}: {problem}; the server will rebuild it from the log")
+            var id = await AllocateIdAsync(ct);
+            var path = ObjectPaths.DeleteFile(batch.Collection, file.Inherited?.Channel ?? file.Channel, id);
+            var rewritten = copies.Select(copy => Put(copy with
             {
-                Records = [Put(file with { IsDamaged = true })],
+                Path = path,
+                From = batch.From,
+                Deletes = batch.Count,
+                Keys = KeyRange.Of(batch.Keys),
+                IsDamaged = false,
+            }));
+            return new(Consent.Change, $"DAMAGED {name}: {problem}; it is written again with all its deletes")
+            {
+                Objects = [(path, DeleteFile.Encode(batch).ToArray())],
+                Records = [Reserve(id), .. rewritten],
             };
         }
 
-        if (copies.TrueForAll(copy => IsObsolete(_catalog, copy)))
+        if (copies.TrueForAll(recovery.IsObsolete))
         {
             return new(Consent.Change, $"DAMAGED {name}: {problem}; it affects no segment, and is discarded")
             {
@@ -144,16 +191,46 @@ internal sealed class SegmentRepair(RepairSource source)
         }
     }
 
-    private async Task<bool> IsInLogAsync(VChannel shard, LogPosition from, LogPosition until, CancellationToken ct)
+    /// <summary>Writes the rows and their function outputs beside the damaged files, which garbage collection then deletes.</summary>
+    private async Task<(SegmentManifest Manifest, string Path)> WriteAsync(
+        IObjectStore objects, SegmentRecord segment, RecoveredSegment recovered, long attempt, CancellationToken ct)
     {
-        var log = await source.Logs.InspectAsync(shard.PChannel.Name, ct);
-        return log.TruncatedUntil <= from && !log.Segments.Any(s => s.Number == until.Segment && s.End < until)
-            && !await RetainedLog.ReadAsync(source.Logs, log, from, ct).TakeWhile(stretch => stretch.First < until)
-                .AnyAsync(stretch => stretch.IsGap || stretch.Entries.Any(IsReplaced), ct);
-
-        bool IsReplaced(LogEntry entry) => entry.Position >= from && entry.Position < until
-            && MessageCodec.Decode(entry.Bytes, entry.Position).Body is TimeTickBody { ReplacesLostEntry: true };
+        var shard = segment.Inherited?.Channel ?? segment.Channel;
+        var origin = new SegmentOrigin(
+            segment.StoredId, shard.Collection, segment.Partition, shard, recovered.SchemaVersion, Term.None, attempt, segment.Start,
+            segment.End)
+        {
+            Compaction = segment.CompactedFrom.IsEmpty ? null : new(segment.CompactedFrom, segment.DeletesUntil, segment.PurgedUntil),
+            MayBeSmall = segment.IsSmall,
+        };
+        var (rows, ticks) = recovered.Rows!;
+        var outputs = FunctionOutputs.Of(SchemaOf(segment.Collection), rows.Columns, rows.Count, ct);
+        var complete = new RowBatch(rows.PrimaryKeyColumn.Field, [.. rows.Columns, .. outputs]);
+        return await SegmentWriter.WriteAsync(objects, origin, complete, ticks, ct);
     }
+
+    /// <summary>Metadata that is older than its data does not know the newest ids, so the names of the files count too (D1).</summary>
+    private async Task<long> AllocateIdAsync(CancellationToken ct)
+    {
+        _nextId ??= await source.Objects.ListAsync(ObjectPaths.SegmentsRoot, ct)
+            .Concat(source.Objects.ListAsync(ObjectPaths.DeletesRoot, ct))
+            .Select(file => (ObjectPaths.ParseAttempt(file.Key) ?? 0) + 1).Append((long)_limits.Of(CatalogKeys.Ids))
+            .MaxAsync(cancellationToken: ct);
+        var id = _nextId.Value;
+        _nextId = id + 1;
+        return id;
+    }
+
+    private MetaOperation.Put Reserve(long id) => _limits.Raise(CatalogKeys.Ids, (ulong)id + 1);
+
+    private async Task<StoredLog> LogOfAsync(VChannel shard, CancellationToken ct)
+    {
+        var logs = source.Logs;
+        return new(logs, await logs.InspectAsync(shard.PChannel.Name, ct));
+    }
+
+    private CollectionSchema SchemaOf(CollectionId id) =>
+        (_catalog.FindCollection(id) ?? _catalog.Snapshots.Values.First(s => s.Contents.Id == id).Contents).Schema;
 
     private bool IsUsed(CollectionId id) =>
         _catalog.FindCollection(id) is { State: not DdlState.Dropping } || _catalog.Snapshots.Values.Any(s => s.Contents.Id == id);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using MiniMilvus.Analysis;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -24,7 +25,7 @@ internal sealed class RowMerger(ValidRows given, FieldOperations operations, Pro
         CollectionSchema schema, int[] rows, ImmutableArray<Column> stored, int[] places, Column keys, CancellationToken ct)
     {
         ImmutableArray<Column> columns = [keys, .. schema.Fields.Where(f => !f.IsPrimaryKey && f.Function is null).Select(MergeField)];
-        return new RowBatch(keys.Field, [.. columns, .. RowValidator.Outputs(schema, columns, rows.Length, ct)]);
+        return new RowBatch(keys.Field, [.. columns, .. FunctionOutputs.Of(schema, columns, rows.Length, ct)]);
 
         Column MergeField(FieldSchema field)
         {

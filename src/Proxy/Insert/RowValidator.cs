@@ -7,7 +7,6 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Texts;
 using MiniMilvus.Proxy.Values;
 using CoreField = MiniMilvus.Core.Schema.FieldSchema;
 using CoreSchema = MiniMilvus.Core.Schema.CollectionSchema;
@@ -62,7 +61,7 @@ internal sealed class RowValidator(ProxyOptions options)
 
         if (!isPartial)
         {
-            columns.AddRange(Outputs(schema, keys is null ? [.. columns] : [.. columns, keys], (int)rows, ct));
+            columns.AddRange(FunctionOutputs.Of(schema, keys is null ? [.. columns] : [.. columns, keys], (int)rows, ct));
         }
 
         return new ValidRows(columns.ToImmutable(), keys, (int)rows);
@@ -74,26 +73,6 @@ internal sealed class RowValidator(ProxyOptions options)
     /// </summary>
     private static CoreSchema WithNamesOfKeys(CoreSchema schema, Dictionary<long, FieldData> given) =>
         schema with { Fields = schema.Fields.RemoveAll(f => f.IsNullable && given.ContainsKey(f.Id.Value)) };
-
-    /// <summary>Computes the output columns of the BM25 functions from their text inputs.</summary>
-    public static IEnumerable<Column> Outputs(CoreSchema schema, ImmutableArray<Column> given, int rows, CancellationToken ct)
-    {
-        foreach (var field in schema.Fields.Where(f => f.Function is not null))
-        {
-            var input = schema.Find(field.Function!.Input)!;
-            var texts = given.FirstOrDefault(c => c.Field == input.Id) as StringColumn
-                ?? throw MiniMilvusException.Internal($"field '{field.Name}': no text in input field '{input.Name}'");
-            var analyzerOf = FieldAnalyzers.Of(input).ByRow(schema, given);
-            var vectors = new ReadOnlyMemory<byte>[rows];
-            for (var row = 0; row < rows; row++)
-            {
-                ct.ThrowIfCancellationRequested();
-                vectors[row] = TokenCounts.Of(analyzerOf(row), texts.Values.Span[row]);
-            }
-
-            yield return new SparseVectorColumn(field.Id, vectors);
-        }
-    }
 
     /// <summary>Null vectors and omitted fields take memory that the size of the request does not show.</summary>
     private void CheckExpandedSize(CoreSchema schema, Dictionary<long, FieldData> given, uint rows)

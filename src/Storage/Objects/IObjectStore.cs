@@ -27,6 +27,9 @@ public interface IObjectStore
     /// <summary>Maps an object without reading it, so the caller must verify what it uses. Null if the store cannot do that.</summary>
     internal ValueTask<FileView?> TryMapUnverifiedAsync(string key, CancellationToken ct) => default;
 
+    /// <summary>The stored bytes of a damaged object, possibly followed by the store's own footer. The caller must verify them.</summary>
+    internal ValueTask<ReadOnlyMemory<byte>> GetUnverifiedAsync(string key, CancellationToken ct) => GetAsync(key, ct);
+
     /// <summary>Whether views are mapped files: they take no memory of the process.</summary>
     bool MapsViews => false;
 

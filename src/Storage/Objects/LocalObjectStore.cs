@@ -84,27 +84,16 @@ public sealed class LocalObjectStore : IObjectStore
 
     public async ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct)
     {
-        await using var file = await OpenAsync(key, ct) ?? throw ObjectKeys.NotFound(key);
-        try
-        {
-            var length = file.Length;
-            var bytes = length <= Array.MaxLength
-                ? new byte[length]
-                : throw MiniMilvusException.Invalid($"object '{key}' has {length} bytes: read it in ranges");
-            var read = await file.ReadAtAsync(0, bytes, ct);
-            var footer = LocalObjectFooter.Parse(
-                key, bytes.AsSpan(Math.Max(0, read - LocalObjectFooter.Size), Math.Min(read, LocalObjectFooter.Size)), read);
-            var content = bytes.AsMemory(0, (int)footer.Bytes);
-            var found = Crc32C.Of(content.Span);
-            return found == footer.Checksum
-                ? content
-                : throw MiniMilvusException.Corrupted($"object '{key}': expected checksum {footer.Checksum:x8}, found {found:x8}");
-        }
-        catch (IOException e)
-        {
-            throw DiskErrors.OfRead(e, $"get of object '{key}'", _disk.IsRemote);
-        }
+        var bytes = await ReadFileAsync(key, ct);
+        var footer = LocalObjectFooter.Parse(key, bytes.Span[Math.Max(0, bytes.Length - LocalObjectFooter.Size)..], bytes.Length);
+        var content = bytes[..(int)footer.Bytes];
+        var found = Crc32C.Of(content.Span);
+        return found == footer.Checksum
+            ? content
+            : throw MiniMilvusException.Corrupted($"object '{key}': expected checksum {footer.Checksum:x8}, found {found:x8}");
     }
+
+    ValueTask<ReadOnlyMemory<byte>> IObjectStore.GetUnverifiedAsync(string key, CancellationToken ct) => ReadFileAsync(key, ct);
 
     /// <summary>
     /// Read through once, to verify it and to hear of a bad sector as an error; then mapped. (A sector that goes bad later ends the process
@@ -236,6 +225,23 @@ public sealed class LocalObjectStore : IObjectStore
         catch (IOException e)
         {
             throw DiskErrors.ToUnavailable(e, $"delete of object '{key}' may or may not have happened");
+        }
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>> ReadFileAsync(string key, CancellationToken ct)
+    {
+        await using var file = await OpenAsync(key, ct) ?? throw ObjectKeys.NotFound(key);
+        try
+        {
+            var length = file.Length;
+            var bytes = length <= Array.MaxLength
+                ? new byte[length]
+                : throw MiniMilvusException.Invalid($"object '{key}' has {length} bytes: read it in ranges");
+            return bytes.AsMemory(0, await file.ReadAtAsync(0, bytes, ct));
+        }
+        catch (IOException e)
+        {
+            throw DiskErrors.OfRead(e, $"get of object '{key}'", _disk.IsRemote);
         }
     }
 

@@ -14,6 +14,8 @@ public sealed class ReadOnlyObjectStore(IObjectStore store) : IObjectStore
 
     public ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) => store.GetAsync(key, ct);
 
+    ValueTask<ReadOnlyMemory<byte>> IObjectStore.GetUnverifiedAsync(string key, CancellationToken ct) => store.GetUnverifiedAsync(key, ct);
+
     public ValueTask<FileView> ViewAsync(string key, CancellationToken ct) => store.ViewAsync(key, ct);
 
     public ValueTask<ReadOnlyMemory<byte>> GetRangeAsync(string key, long offset, long bytes, CancellationToken ct) =>

@@ -7,6 +7,9 @@ public sealed class LostFileTests : IAsyncLifetime
 {
     private const string Command = "minimilvus repair segments";
 
+    /// <summary>The footers of a local object and of its last column, whose damage would lose nothing.</summary>
+    private const int FooterBytes = 32 + 16;
+
     private readonly Site _site = new() { HasOwnProcess = true };
 
     public async Task InitializeAsync()
@@ -90,7 +93,7 @@ public sealed class LostFileTests : IAsyncLifetime
     private async Task DamageAsync(string file)
     {
         await _site.StopAsync();
-        Verbs.Flip(file, (int)new FileInfo(file).Length - 1);
+        Verbs.Flip(file, (int)new FileInfo(file).Length - FooterBytes - 1);
         await _site.StartAsync();
         await _site.UntilAsync(Command, () => _site.KeysAsync("c"));
     }
