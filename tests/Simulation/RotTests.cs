@@ -14,4 +14,14 @@ public sealed class RotTests(ITestOutputHelper output)
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Commands_agree_with_a_server_on_damage_of_many_kinds() =>
         WorldProcess.Run(output, ["rot", .. WorldProcess.Seeds(12, whenLong: 400)]);
+
+    /// <summary>Seed 1 lost a whole segment to one flipped bit outside its rows.</summary>
+    [ConditionalFact<KnownThreadPool>]
+    [Trait("Speed", "Slow")]
+    public void Damage_to_derived_files_loses_no_row() => WorldProcess.Run(output, "rot-files", "1", "1");
+
+    [ConditionalFact<KnownThreadPool>]
+    [Trait("Speed", "Slow"), Trait("Slices", "All")]
+    public void Commands_agree_with_a_server_on_damage_to_each_kind_of_file() =>
+        WorldProcess.Run(output, ["rot-files", .. WorldProcess.Seeds(4, whenLong: 100)]);
 }

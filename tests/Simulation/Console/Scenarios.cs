@@ -37,6 +37,7 @@ internal static class Scenarios
             RestoredServer.ImportLost, RestoredServer.CollectionLost)),
         ["damage"] = new(DamageRun.Run, From(6, DamageRun.Reported)),
         ["rot"] = new(RotRun.Run, RotRun.Required),
+        ["rot-files"] = new(RotRun.RunOnEachFile, RotRun.RequiredOnEachFile),
         ["memory"] = new(MemoryRun.Run, _ => [Happened.ColdRead, Happened.Compacted]),
         ["consistency"] = new(ConsistencyRun.Run),
         ["iterators"] = new(IteratorRun.Run, From(4, IteratorRun.LeftSnapshot, IteratorRun.IndexReplaced, Happened.SegmentEvicted)),
@@ -45,7 +46,7 @@ internal static class Scenarios
     };
 
     /// <summary>The scenarios that take turns in <c>fresh</c>.</summary>
-    public static readonly string[] Fresh = ["range", "backups", "moves", "range", "rot", "keys"];
+    public static readonly string[] Fresh = ["range", "backups", "moves", "range", "rot", "keys", "rot-files"];
 
     private static Func<int, IReadOnlyList<string>> From(int seedsMin, params string[] events) => seeds => seeds < seedsMin ? [] : events;
 

@@ -4,7 +4,6 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Segments;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.Inspection;
@@ -18,8 +17,6 @@ namespace MiniMilvus.Simulation.Rot;
 internal sealed record Damage(string Kind, string Place, List<(string Path, byte[]? Bytes)> Files)
 {
     public const string LostStore = "a lost log store", OldMetadata = "old metadata";
-    public const string SegmentFile = "a segment file", DeleteFile = "a delete file";
-    public const string IndexFile = "an index file", IndexBlock = "an inner block of an index file", BlockTable = "a block table";
 
     public string? Log { get; init; }
 
@@ -47,26 +44,35 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
     public static ILookup<string, Func<Damage>> FindAll(StorageImage image, StorageImage? earlier, Random random) =>
         new Finder(image, random).FindAll(earlier).ToLookup(found => found.Kind, found => found.Make);
 
+    /// <summary>Like <see cref="FindAll"/>, without the segments of the logs.</summary>
+    public static ILookup<string, Func<Damage>> FindInFiles(StorageImage image, Random random) =>
+        new Finder(image, random).FindInFiles().ToLookup(found => found.Kind, found => found.Make);
+
     private sealed record Block(int Offset, int PayloadBytes, bool IsFooter, LogPosition First, LogPosition Confirmed);
 
     private sealed class Finder(StorageImage image, Random random)
     {
-        private const int IndexBlockBytes = 4096;
         private static readonly Regex s_logFile = new(@"^(?<store>logstore-\d/)?(?<path>logs/(?<log>[^/]+)/(?<segment>\d{8})(\.wal|/.+))$");
 
         private readonly List<(string Kind, Func<Damage> Make)> _found = [];
 
-        public List<(string Kind, Func<Damage> Make)> FindAll(StorageImage? earlier)
+        public List<(string Kind, Func<Damage> Make)> FindInFiles()
         {
-            var named = ObjectCheck.Named(image.Metadata);
+            var kinds = new FileKinds(image);
             foreach (var path in image.Files.Keys.Where(path => !path.StartsWith(StorageImage.Etcd, StringComparison.Ordinal)))
             {
                 if (!s_logFile.IsMatch(path))
                 {
-                    AddFile(path, named);
+                    AddFile(path, kinds);
                 }
             }
 
+            return _found;
+        }
+
+        public List<(string Kind, Func<Damage> Make)> FindAll(StorageImage? earlier)
+        {
+            FindInFiles();
             foreach (var segment in image.Files.Keys.Select(path => s_logFile.Match(path)).Where(match => match.Success)
                 .GroupBy(match => (Log: match.Groups["log"].Value, Number: long.Parse(match.Groups["segment"].Value))))
             {
@@ -91,33 +97,20 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
             return _found;
         }
 
-        private void AddFile(string path, HashSet<string> named)
+        private void AddFile(string path, FileKinds kinds)
         {
-            var key = path.StartsWith("objects/", StringComparison.Ordinal) ? path["objects/".Length..] : path;
-            var owner = ObjectPaths.ParseCollection(key);
-            var kind = key.Split('/')[0] switch
-            {
-                "meta" => "a metadata file",
-                "deployment.json" or "progress" => "a mark of the metadata",
-                _ when key.EndsWith(".idx.blocks", StringComparison.Ordinal) => BlockTable,
-                _ when owner is null || !named.Contains(ObjectPaths.ManifestOf(key)) => "an auxiliary file",
-                "deletes" => DeleteFile,
-                _ => key.Contains("/index/") ? IndexFile : SegmentFile,
-            };
+            var kind = kinds.KindOf(path);
             var damage = new Damage(kind, "", [])
             {
-                Collection = owner,
-                IsOfMetadata = kind.Contains("metadata"),
-                IsDerived = kind is IndexFile or BlockTable,
+                Collection = ObjectPaths.ParseCollection(FileKinds.KeyOf(path)),
+                IsOfMetadata = kind is FileKinds.Metadata or FileKinds.Mark,
+                IsDerived = FileKinds.IsDerived(kind),
             };
             var used = image.Files[path].AsSpan().LastIndexOfAnyExcept((byte)0) + 1; // Journals are preallocated.
             _found.Add((kind, () => used == 0 || random.Next(3) == 0 ? Lose(damage, [path]) : Flip(damage, [path], 0, used)));
-
-            // A load reads the first and the last block. Only a search finds damage in the others.
-            var innerEnd = (image.Files[path].Length - 64) / IndexBlockBytes * IndexBlockBytes;
-            if (kind == IndexFile && innerEnd > IndexBlockBytes && image.Files.ContainsKey(path + ".blocks"))
+            foreach (var (part, from, until) in kinds.PartsOf(path, kind))
             {
-                _found.Add((IndexBlock, () => Flip(damage with { Kind = IndexBlock }, [path], IndexBlockBytes, innerEnd)));
+                _found.Add((part, () => Flip(damage with { Kind = part, IsDerived = true }, [path], from, until)));
             }
         }
 

@@ -76,7 +76,11 @@ internal sealed class DamagedCopy
         Served = await _server.ReadAsync();
         Served.ToList().ForEach(rows => Require(Silent, _history.FindUnannounced(rows.Key, rows.Value)));
         var isWhole = Served.Count == expected.Rows.Count && Served.All(c => c.Value.ToHashSet().SetEquals(expected.Rows[c.Key]));
-        await (_damage.Kind is Damage.IndexFile or Damage.IndexBlock or Damage.BlockTable ? SearchAsync() : Task.CompletedTask);
+        if (FileKinds.IsIndex(_damage.Kind))
+        {
+            await SearchAsync(Served);
+        }
+
         var works = await UseAsync(Served);
         if (!works && _damage.Collection is not null && Served.Count == expected.Rows.Count)
         {
@@ -84,9 +88,9 @@ internal sealed class DamagedCopy
             Served = Served.IntersectBy((await _server.ReadAsync()).Keys, rows => rows.Key).ToDictionary();
         }
 
-        if (works && _damage.Kind == Damage.SegmentFile && (await _operator.VerifyAsync()).Says("DAMAGED"))
+        if (works && FileKinds.IsOfSegment(_damage.Kind) && (await _operator.VerifyAsync()).Says("DAMAGED"))
         {
-            // These reads did not need the damaged column. A load or a compaction would, and a repair discards segments whole.
+            // These reads did not need the damaged column. A load or a compaction would, and so does a repair.
             (works, Served) = (false, Served.Where(rows => _history.Ids[rows.Key] != _damage.Collection).ToDictionary());
         }
 
@@ -131,9 +135,9 @@ internal sealed class DamagedCopy
         _world.Nodes.FindAll(node => node.Host is not null).ForEach(node => node.Kill());
     }, isSupervised: false);
 
-    private async Task SearchAsync()
+    private async Task SearchAsync(Rows served)
     {
-        foreach (var (name, rows) in Served)
+        foreach (var (name, rows) in served)
         {
             Require(Searches, await _server.SearchAsync(name, rows));
         }
@@ -148,9 +152,7 @@ internal sealed class DamagedCopy
             .Where(c => !saved.ContainsKey(c.Name) && (isComplete || !(_damage.Touches(c) || _original.Repaired?.Touches(c) == true)));
         Require(Saves, missing.Any() ? $"the backup lacks {string.Join(", ", missing.Select(c => c.Name))}; {backup}" : null);
 
-        // Only a server rebuilds a file from the log.
-        var mustBeComplete = serverWorks && _damage.Kind is not (Damage.SegmentFile or Damage.DeleteFile);
-        Require(Saves, mustBeComplete && !isComplete ? $"a server works, but the backup is incomplete; {backup}" : null);
+        Require(Saves, serverWorks && !isComplete ? $"a server works, but the backup is incomplete; {backup}" : null);
         Require(Saves, isComplete && _damage.IsOfMetadata && Served.Count == 0 ? "the backup of rejected metadata is complete" : null);
         saved.ToList().ForEach(rows => Require(Saves, expected.FindUnannounced(rows.Key, rows.Value)));
         Count(PartialBackup, !isComplete && saved.Count > 0);
@@ -240,6 +242,11 @@ internal sealed class DamagedCopy
             Require(Repairs, expires && !said.Contains($"LOST rows of '{name}' older") ? $"{name} expires again; announced: {said}" : null);
             Count(TimeToLiveReturned, expires);
             Count(RowsLost, _history.Rows[name].Except(rows).Any());
+        }
+
+        if (MustLoseNothing && _damage.Collection is not null)
+        {
+            await SearchAsync(served);
         }
 
         _history.Settle(served);

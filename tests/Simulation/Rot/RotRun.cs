@@ -15,11 +15,11 @@ internal sealed class RotRun(int seed)
     private static readonly string[] s_commonKinds =
     [
         "a block of a log", "the header of a block of a log", "a truncated block of a log", "the header of a truncated block of a log",
-        "a last block", "a footer", "a lost file of a log", "a segment file", "a delete file", "an index file", "a mark of the metadata",
+        "a last block", "a footer", "a lost file of a log", FileKinds.Column, FileKinds.DeleteFile, FileKinds.Mark,
     ];
 
     /// <summary>Few deployments have these, so they are tried whenever possible.</summary>
-    private static readonly string[] s_localKinds = [Damage.IndexBlock, Damage.BlockTable];
+    private static readonly string[] s_localKinds = [FileKinds.IndexBlock, FileKinds.BlockTable];
 
     private static readonly string[] s_rareKinds =
     [
@@ -31,6 +31,8 @@ internal sealed class RotRun(int seed)
     private readonly List<SeedReport> _reports = [];
     private StorageImage? _earlier, _final;
 
+    private bool DamagesEachFile { get; init; }
+
     public static IReadOnlyList<string> Required(int seeds) =>
     [
         .. seeds < 4 ? [] : (string[])
@@ -41,17 +43,22 @@ internal sealed class RotRun(int seed)
         .. seeds < 12 ? [] : (string[])
         [
             DamagedCopy.TornTail, DamagedCopy.RepairedBy(RotOperator.Cut), DamagedCopy.RepairedBy(RotOperator.Segments),
-            DamagedCopy.TimeToLiveReturned, .. s_commonKinds.Select(NameOf), DamagedCopy.FoundBySearch, NameOf(Damage.BlockTable),
+            DamagedCopy.TimeToLiveReturned, .. s_commonKinds.Select(NameOf), DamagedCopy.FoundBySearch, NameOf(FileKinds.BlockTable),
         ],
         .. seeds < 48 ? [] : (string[])[DamagedCopy.RepairedBy(RotOperator.Metadata), .. s_rareKinds.Select(NameOf)],
     ];
 
     public static SeedReport Run(int seed) => new RotRun(seed).Run();
 
+    /// <summary>Damages each kind of file in turn, except for the segments of the logs.</summary>
+    public static SeedReport RunOnEachFile(int seed) => new RotRun(seed) { DamagesEachFile = true }.Run();
+
+    public static IReadOnlyList<string> RequiredOnEachFile(int seeds) => seeds < 8 ? [] : [.. FileKinds.Common.Select(NameOf)];
+
     private static string NameOf(string kind) => $"damaged: {kind}";
 
     /// <summary>Favors the kinds that each stand for one rule of the commands, so that few seeds cover them.</summary>
-    private static int WeightOf(string kind) => kind is "a block of a log" or "a truncated block of a log" or "a segment file"
+    private static int WeightOf(string kind) => kind is "a block of a log" or "a truncated block of a log" or FileKinds.Column
         or "a block of a log, on one replica" or Damage.OldMetadata ? 5 : 1;
 
     private SeedReport Run()
@@ -59,7 +66,14 @@ internal sealed class RotRun(int seed)
         var (history, options) = (new RowHistory(), ChooseOptions());
         var world = new SimWorld(seed, options with { Seams = history });
         _reports.Add(world.Play(() => FillAsync(world, new(world, history)), isSupervised: false));
-        if (!world.Violations.Any)
+        if (!world.Violations.Any && DamagesEachFile)
+        {
+            foreach (var kind in Damage.FindInFiles(_final!, _random))
+            {
+                Try(new(_final!, history, options), Pick([.. kind])());
+            }
+        }
+        else if (!world.Violations.Any)
         {
             var possible = Damage.FindAll(_final!, _earlier, _random);
             var drawn = possible.Where(kind => !s_localKinds.Contains(kind.Key)).OrderBy(kind => _random.Next() / WeightOf(kind.Key));
