@@ -83,7 +83,8 @@ internal sealed class CompactionDdl(DdlContext context, CompactionOptions option
                 .Select(s => new CompactionPlan(s.Channel, s.Partition, [s.Id], CompactionPlanState.Failed, SegmentId.None)));
 
         bool HasDeadRows(SegmentRecord s) => s.MaxTick > s.RowsUntil
-            || (TimeToLive.LongestSince(collection, horizon) is { } ttl && s.MinTick <= horizon.Minus(ttl))
+            || (TimeToLive.LongestSince(collection, horizon) is { } ttl
+                && RestoredAges.Of(collection).WrittenAt(s.MinTick) <= horizon.Minus(ttl))
             || (files.TryGetValue(s.Channel, out var of) && of.Any(f => CompactionPlanner.Concerns(f, s)));
     }
 }

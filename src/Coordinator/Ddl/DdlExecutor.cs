@@ -294,6 +294,7 @@ internal sealed class DdlExecutor(
 
         var properties = record.Properties.RemoveRange(command.Remove).SetItems(set);
         var changed = record with { Properties = properties, Schema = schema, Consistency = consistency };
+        RestoredAges.CheckChange(record, changed);
         changed = LoadDdl.Follow(changed, [.. set.Keys, .. command.Remove]);
         changed = await new HistoryRecorder(context).AddTimeToLiveAsync(record, changed, ct);
         return await context.UpdateAsync(changed, entry, ct);

@@ -13,7 +13,7 @@ namespace MiniMilvus.DataNode.Compaction;
 /// The time of the last TTL change before the retention period. The previous TTL may have been longer, so no row is considered to have
 /// expired before this time (F5).
 /// </param>
-internal readonly record struct Expiry(Timestamp Until, TimeSpan Ttl, Timestamp TtlChangedAt)
+internal readonly record struct Expiry(Timestamp Until, TimeSpan Ttl, Timestamp TtlChangedAt, RestoredAges Ages)
 {
     /// <param name="horizon">The start of the retention period. Reads at earlier timestamps are rejected.</param>
     public static Expiry Of(CatalogSnapshot catalog, CollectionId id, VChannel channel, Timestamp horizon)
@@ -27,8 +27,14 @@ internal readonly record struct Expiry(Timestamp Until, TimeSpan Ttl, Timestamp 
         // Evaluate the TTL at the horizon or at the shard's checkpoint, whichever is earlier.
         var now = checkpoint.Tick < horizon ? checkpoint.Tick : horizon;
         var ttlChangedAt = collection.FormerTimesToLive?.LastOrDefault(former => former.Until <= horizon)?.Until ?? Timestamp.Zero;
-        return new Expiry(now.Minus(ttl), ttl, ttlChangedAt);
+        return new Expiry(default, ttl, ttlChangedAt, RestoredAges.Of(collection)).At(now);
     }
+
+    /// <summary>Evaluates the same TTL at another time.</summary>
+    public Expiry At(Timestamp now) => this with { Until = Ages.LastWrittenBy(now.Minus(Ttl)) };
+
+    /// <summary>The expiry time of a row with this commit timestamp.</summary>
+    public Timestamp TimeOf(Timestamp committed) => Timestamp.Later(TtlChangedAt, Ages.WrittenAt(committed).Plus(Ttl));
 
     /// <summary>
     /// Estimates the expired fraction of a segment, assuming a constant insert rate. A compaction drops all expired rows, so a wrong
@@ -47,10 +53,10 @@ internal readonly record struct Expiry(Timestamp Until, TimeSpan Ttl, Timestamp 
         {
             if (rows.TickOf(row) <= Until.Value && rows.Drop(row))
             {
-                last = Timestamp.Later(last, Timestamp.Later(TtlChangedAt, new Timestamp(rows.TickOf(row)).Plus(Ttl)));
+                last = Timestamp.Later(last, new Timestamp(rows.TickOf(row)));
             }
         }
 
-        return last;
+        return last == Timestamp.Zero ? last : TimeOf(last);
     }
 }

@@ -134,7 +134,7 @@ internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProv
     /// <summary>Whether a purge of expired rows would be due if the checkpoint, whose time expiry uses, were not standing still.</summary>
     private bool AwaitsExpiry(ShardView view, List<SegmentRecord> segments)
     {
-        var (current, share) = (view.Expiry with { Until = view.Horizon.Minus(view.Expiry.Ttl) }, options.Compaction.DeletedShare);
+        var (current, share) = (view.Expiry.At(view.Horizon), options.Compaction.DeletedShare);
         return view.Expiry != default && view.FlushedUntil.Plus(options.Compaction.TriggerInterval) < view.Horizon
             && Backoff.Allows("", ExpiryFlush)
             && segments.Exists(s => current.ExpiredFractionOf(s) >= share && view.Expiry.ExpiredFractionOf(s) < share);
@@ -181,8 +181,7 @@ internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProv
             WornAt = dead.Steps.Find(s => IsWorn(segment, s.Total))?.LastTick ?? default,
             ExpiredShare = expiry.ExpiredFractionOf(segment),
             MustErase = (purgeable > 0 && dead.Steps[0].FirstTick <= eraseUntil)
-                || (segment.MinTick <= expiry.Until
-                    && Timestamp.Later(expiry.TtlChangedAt, segment.MinTick.Plus(expiry.Ttl)) <= eraseUntil),
+                || (segment.MinTick <= expiry.Until && expiry.TimeOf(segment.MinTick) <= eraseUntil),
             AwaitsCount = isCountDue && dead.Last is null,
             IsCompactable = IsCompactable(view, segment),
             MissingIndexes = [.. view.Collection.AllIndexes().Where(i =>

@@ -23,6 +23,7 @@ internal sealed class PropertyRules(ILogger logger)
     {
         RequireSupported(CompatibilityTable.CollectionProperty, properties);
         TimeToLive.Check(properties);
+        RestoredAges.Check(properties);
         RetentionPeriod.Check(properties);
         RequireInteger(properties, LoadProperties.CollectionReplicas);
         _ = (Flag(properties, AutoIdProperties.AllowInsert), Flag(properties, "collection.autocompaction.enabled"));

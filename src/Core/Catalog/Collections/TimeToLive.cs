@@ -8,6 +8,7 @@ namespace MiniMilvus.Core.Catalog;
 /// How long the rows of a collection live, from their commit on: Milvus's property <c>collection.ttl.seconds</c>. Age is counted between
 /// timestamps of the oracle: a read at T
 /// sees no row that was committed at or below T − life, so all its parts agree, and a clock that jumps ends no row's life by itself.
+/// The rows of a restore are older than their commits; see <see cref="RestoredAges"/>.
 /// </summary>
 public static class TimeToLive
 {
@@ -25,13 +26,15 @@ public static class TimeToLive
 
     /// <summary>The rows committed at or below this are expired for a read at <paramref name="at"/>; zero = none is.</summary>
     public static Timestamp ExpiredAt(CollectionRecord collection, Timestamp at) =>
-        Of(collection) is { } life ? at.Minus(life) : Timestamp.Zero;
+        Of(collection) is { } life ? RestoredAges.Of(collection).LastWrittenBy(at.Minus(life)) : Timestamp.Zero;
 
     /// <summary>The timestamps at which the time to live was extended or removed after rows could have expired.</summary>
     public static IEnumerable<Timestamp> Revivals(CollectionRecord collection)
     {
         var history = collection.FormerTimesToLive ?? [];
-        var oldestRow = collection.Restored is null ? collection.CreatedAt : Timestamp.Zero; // A fork inherits older rows.
+        var oldestRow = collection.Restored is null
+            ? RestoredAges.Of(collection).WrittenAt(collection.CreatedAt)
+            : Timestamp.Zero; // A fork inherits older rows.
         foreach (var (former, next) in history.Zip(history.Skip(1).Select(f => Parse(f.Value)).Append(Of(collection))))
         {
             if (Parse(former.Value) is { } life && (next is null || next > life) && former.Until.Minus(life) > oldestRow)
