@@ -9,6 +9,7 @@ namespace MiniMilvus.Follower;
 internal sealed class Replicator(MilvusCollection source, string from, MilvusClient target, string to, TextWriter log)
 {
     private const int NoCollection = 100, NotLoaded = 101, NoPartition = 200, Invalid = 1100; // Milvus's error codes
+    private const string Ttl = "collection.ttl.seconds";
 
     private readonly MilvusCollection _copy = target.GetCollection(source.Name);
     private readonly string _subscription = "follower_" + string.Concat(to.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_'));
@@ -66,7 +67,7 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
                 DropPartition => _copy.DropPartitionAsync(change.Partition!, ct),
                 Truncate => _copy.TruncateAsync(ct),
                 Drop => _copy.DropAsync(ct),
-                Watermark => Task.CompletedTask,
+                Watermark => CopyTimeToLiveAsync(ct),
                 _ => throw new InvalidOperationException($"Unknown operation {change.Operation}."),
             });
             _start = SubscriptionStart.After(change.Token);
@@ -110,6 +111,19 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
             await _copy.AddFieldAsync(field, ct);
         }
     }
+
+    /// <summary>Properties have no events. A longer time to live needs a new copy, because this one may have lost rows.</summary>
+    private async Task CopyTimeToLiveAsync(CancellationToken ct)
+    {
+        var (wanted, current) = (SecondsToLive(await source.DescribeAsync(ct)), SecondsToLive(await _copy.DescribeAsync(ct)));
+        if (wanted != current)
+        {
+            await (wanted > current ? _copy.DropAsync(ct) : _copy.AlterAsync(new Dictionary<string, string> { [Ttl] = $"{wanted}" }, ct));
+        }
+    }
+
+    private static long SecondsToLive(MilvusCollectionDescription collection) =>
+        long.TryParse(collection.Properties.GetValueOrDefault(Ttl), out var seconds) && seconds > 0 ? seconds : long.MaxValue;
 
     private Task<MutationResult> DeleteAsync(string key, object keys, string? partition, CancellationToken ct) =>
         _copy.DeleteAsync($"{key} in {{keys}}", new Dictionary<string, object> { ["keys"] = keys }, partition, ct);

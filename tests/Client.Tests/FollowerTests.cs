@@ -124,6 +124,43 @@ public sealed class FollowerTests(RealServer source, FollowerTests.SecondServer 
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task Copy_follows_a_time_to_live_that_is_set_shortened_and_extended()
+    {
+        const string Property = "collection.ttl.seconds";
+        var collection = await source.CreateAsync();
+        await collection.InsertAsync(Rows(1));
+        using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        var following = new Replicator(collection, "source", _target.Client, "target", _log).RunAsync(TimeSpan.Zero, stop.Token);
+
+        foreach (var seconds in (string[])["7200", "3600", "86400"])
+        {
+            await collection.AlterAsync(new Dictionary<string, string> { [Property] = seconds });
+            while (await TimeToLiveOfCopyAsync() != seconds)
+            {
+                await Task.Delay(20, stop.Token);
+            }
+        }
+
+        Assert.Equal(["_default 1 ", "_default: 1 rows"], await ContentAsync(_target.Client, collection.Name));
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => following);
+        Assert.Equal(2, _log.ToString().Split('\n').Count(line => line.StartsWith("Copying", StringComparison.Ordinal)));
+
+        async Task<string?> TimeToLiveOfCopyAsync()
+        {
+            try
+            {
+                return (await _target.Client.GetCollection(collection.Name).DescribeAsync()).Properties.GetValueOrDefault(Property);
+            }
+            catch (MilvusException e) when (e.ErrorCode == 100)
+            {
+                return null; // The follower is replacing the copy.
+            }
+        }
+    }
+
+    [Fact]
     public async Task Collection_that_is_not_a_copy_is_left_unchanged()
     {
         var collection = await source.CreateAsync();
