@@ -231,14 +231,41 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Damaged_footers_of_all_files_of_a_backup_cost_no_row()
+    {
+        await BackUpAsync();
+        foreach (var file in Directory.GetFiles(Backup, "*", SearchOption.AllDirectories))
+        {
+            var bytes = await File.ReadAllBytesAsync(file);
+            bytes[^1] ^= 1;
+            await File.WriteAllBytesAsync(file, bytes);
+        }
+
+        Assert.Contains("note: all rows are intact", await RestoreAsync(Resume), StringComparison.Ordinal);
+        Assert.Equal(("2,3", "5,6,7,9"), (await KeysAsync("default"), await KeysAsync("shop")));
+    }
+
+    [Fact]
     public async Task Lost_file_makes_the_backup_and_its_restore_incomplete()
     {
         await _source.PostAsync("collections/release", "books", "'dbName': 'shop'");
-        await InsertAsync("shop", 20);
+        await _source.PostAsync("entities/insert", "books", "'dbName': 'shop', 'data': [{'id': 20, 'vector': [1, 1], 'note': 'lost'}]");
         await _source.PostAsync("collections/flush", "books", "'dbName': 'shop'");
+        await _source.PostAsync("collections/flush", "books");
         var id = (await _source.PostAsync("collections/describe", "books", "'dbName': 'shop'")).GetProperty("collectionID");
         await _source.Server.DisposeAsync();
         Directory.Delete(Path.Combine(_source.Folder, "objects", "segments", $"{id}"), recursive: true);
+        foreach (var log in Directory.GetFiles(_source.Folder, "*.wal", SearchOption.AllDirectories))
+        {
+            // The backup would otherwise take the row from the log.
+            var bytes = await File.ReadAllBytesAsync(log);
+            if (bytes.AsSpan().IndexOf("lost"u8) is >= 0 and var at)
+            {
+                bytes[at] ^= 1;
+                await File.WriteAllBytesAsync(log, bytes);
+            }
+        }
+
         using var output = new StringWriter();
 
         Assert.Equal(1, await BackupVerb.BackupAllAsync(TestHost.In(_source.Folder), Backup, output, TimeProvider.System, default));

@@ -171,7 +171,8 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
                 .Select(field => new Contracts.Wire.Schema.FieldSchema(field) { FieldID = 0 }.ToString()),
             .. schema.StructArrayFields.Select(array => $"{array.Name} {array.Nullable} {array.TypeParams}"),
             .. schema.Functions.Select(function => $"{function.Name} {function.InputFieldNames} {function.OutputFieldNames}"),
-            .. described.Properties.Where(p => p.Key is not (AutoIdProperties.Above or Origin)).Select(p => p.ToString()),
+            .. described.Properties.Where(p => p.Key is not (AutoIdProperties.Above or RestoredAges.Property or Origin))
+                .Select(p => p.ToString()),
             .. indexes.Select(index => $"{index.IndexName} {index.FieldName} {index.Params}"),
             await PostAsync("partitions/list", name),
         ];

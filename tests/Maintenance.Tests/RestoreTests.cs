@@ -165,7 +165,7 @@ public sealed class RestoreTests
         await world.BackUpAsync(store, new BackupPoint.AtTick(new(world.Tick)));
         var target = new RestoreTarget(server, "here", "default", TimeProvider.System);
         var reader = await BackupReader.OpenAsync(store, default);
-        var job = new RestoreJob(reader, target, "x", notes ?? TextWriter.Null, TimeProvider.System);
+        var job = new RestoreJob(reader, target, "x", notes ?? TextWriter.Null, TimeProvider.System) { RevivesExpired = true };
         await job.RunAsync(name, _ => Task.CompletedTask, default);
     }
 }

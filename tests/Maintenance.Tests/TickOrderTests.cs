@@ -1,6 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Backups;
@@ -51,9 +52,10 @@ public sealed class TickOrderTests
         }
 
         var schema = new CollectionSchema { Name = "c", Fields = [s_key, s_text] };
-        var order = new TickOrder(segments, schema, (segment, ct) => SegmentReader.OpenAsync(store, segment.ManifestPath, ct), BatchBytes);
+        using var order = new TickOrder(
+            segments, schema, (segment, ct) => SegmentReader.OpenAsync(store, segment.ManifestPath, ct), BatchBytes);
         var (read, most, counts) = (0L, 0L, new int[Partitions]);
-        await foreach (var (partition, rows) in order.ReadAsync(default))
+        await foreach (var (partition, rows) in order.ReadUntilAsync(Timestamp.Max, default))
         {
             (read, most) = (store.Totals.GetBytes, Math.Max(most, store.Totals.GetBytes - read));
             var (texts, index) = ((StringColumn)rows.Find(s_text.Id)!, partition.Value - 1);

@@ -32,6 +32,8 @@ internal sealed record RestoreRequest(string From, string Server, string? Databa
     public int? Shards { get; init; }
 
     public bool Resumes { get; init; }
+
+    public bool RevivesExpired { get; init; }
 }
 
 /// <summary>
@@ -117,6 +119,11 @@ internal static class BackupVerb
             var bytes = await backup.VerifyAsync(token);
             await output.WriteLineAsync(FormattableString.Invariant(
                 $"{Describe(backup.Manifest)}, {bytes} bytes: backup verified{(whole is null ? "" : $" in {folder}")}"));
+            foreach (var problem in backup.HarmlessDamage)
+            {
+                await output.WriteLineAsync($"note: all rows are intact, although {problem}");
+            }
+
             return backup;
         }
     }
@@ -137,6 +144,7 @@ internal static class BackupVerb
         var job = new RestoreJob(backup, target, RandomNumberGenerator.GetHexString(8, lowercase: true), output, time)
         {
             Shards = request.Shards,
+            RevivesExpired = request.RevivesExpired,
         };
         await job.RunAsync(name, async rows =>
         {
@@ -148,8 +156,13 @@ internal static class BackupVerb
         }, ct);
         await output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
-            $"restored {backup.Manifest.Rows} rows into collection '{name}' of database '{database}' at {request.Server}"
+            $"restored {job.Rows} rows into collection '{name}' of database '{database}' at {request.Server}"
             + $"{(job.IsLoaded ? ", loaded" : backup.Manifest.Collection.IsLoaded ? "; not loaded" : "; not loaded, as in the source")}"));
+        if (job.ExpiredRows > 0)
+        {
+            await output.WriteLineAsync(FormattableString.Invariant(
+                $"left out: {job.ExpiredRows} expired rows of collection '{name}'; --revive-expired restores them too"));
+        }
     }
 
     /// <returns>The exit code.</returns>

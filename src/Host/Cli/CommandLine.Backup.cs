@@ -49,12 +49,16 @@ internal static partial class CommandLine
         var check = new Option<bool>("--check") { Description = "Verify the backup without restoring it" };
         var shards = new Option<int?>("--shards") { Description = "The number of shards of each collection (default: as in the source)" };
         var resume = new Option<bool>("--resume") { Description = "Continue the restore of a deployment: skip what it has restored" };
+        var revive = new Option<bool>("--revive-expired")
+        {
+            Description = "Also restore the rows that have expired since the backup, and restart the time to live of all rows",
+        };
         var (certificate, key) = ClientCertificateOptions();
         var restore = new Command("restore", "Restore the backup of a collection or a deployment on a running server. "
             + "A collection gets its final name on completion. Exit codes: 0 success; 1 damaged or incomplete backup; "
             + "2 invalid arguments or name already in use; 3 server unreachable")
         {
-            from, to, collection, database, shards, resume, check, certificate, key,
+            from, to, collection, database, shards, resume, revive, check, certificate, key,
         };
         restore.TreatUnmatchedTokensAsErrors = false;
         restore.SetAction((parsed, ct) => GuardAsync(() =>
@@ -69,6 +73,7 @@ internal static partial class CommandLine
                     ? parsed.GetValue(shards)
                     : throw MiniMilvusException.Invalid($"--shards: expected at least 1, found {few}"),
                 Resumes = parsed.GetValue(resume),
+                RevivesExpired = parsed.GetValue(revive),
             };
             return BackupVerb.RestoreAsync(request, Console.Out, TimeProvider.System, ct);
         }, Unreachable));

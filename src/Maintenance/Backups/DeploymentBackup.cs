@@ -1,5 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Segments;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
@@ -39,9 +40,9 @@ internal static class DeploymentBackup
 
     /// <summary>Returns null for the backup of a single collection, and for an unfinished one.</summary>
     public static async Task<DeploymentManifest?> FindAsync(IObjectStore store, CancellationToken ct) =>
-        await store.HeadAsync(DeploymentManifest.Key, ct) is null
-            ? null
-            : DeploymentManifest.Decode((await store.GetAsync(DeploymentManifest.Key, ct)).Span);
+        await store.ListAsync(DeploymentManifest.Key, ct).AnyAsync(file => file.Key == DeploymentManifest.Key, ct)
+            ? DeploymentManifest.Decode(ManifestChecksum.Trim((await store.GetUnverifiedAsync(DeploymentManifest.Key, ct)).Span))
+            : null;
 
     private static IEnumerable<CollectionRecord> Usable(CatalogSnapshot catalog) =>
         catalog.Collections.Values.Where(c => c.State == DdlState.Created).OrderBy(c => c.Id.Value);
@@ -53,7 +54,6 @@ internal static class DeploymentBackup
         ("rows of unfinished imports", catalog.Imports.Values.Count(import => !import.HasEnded)),
         ("resource groups", catalog.ResourceGroups.All.Count(group => group.Name != ResourceGroup.Default)),
         ("replica counts that a load request set", Usable(catalog).Count(c => c.Replicas > 1)),
-        ("the age of rows, in collections with a time to live", Usable(catalog).Count(c => TimeToLive.Of(c) is not null)),
         ("descriptions of users", catalog.Access?.Users.Values.Count(user => user.Description.Length > 0) ?? 0),
     ];
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Backups;
 
 namespace MiniMilvus.Maintenance.Backups;
@@ -10,6 +11,7 @@ namespace MiniMilvus.Maintenance.Backups;
 /// Restores a backup as a new collection. The rows are inserted through the log under a temporary name, and the collection is renamed when
 /// all of them are durable. A failure before that leaves nothing of the requested name. Rows and fields are restored exactly or not at all;
 /// a property, an index or a load that the server rejects is skipped with a note.
+/// Expired rows are left out, and the others keep their ages.
 /// </summary>
 /// <param name="backup">Verified.</param>
 /// <param name="target">The server.</param>
@@ -25,20 +27,29 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
     private const string ConsistencyProperty = "consistency_level";
     private const string TimeZoneProperty = "timezone";
     private const int NameLengthMax = 255; // Milvus's
-    private const long InsertBytes = 4L << 20;
     private static readonly TimeSpan DropTime = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether <see cref="RunAsync"/> left the collection loaded.</summary>
     public bool IsLoaded { get; private set; }
 
+    /// <summary>The rows that <see cref="RunAsync"/> left out, because their time to live had ended.</summary>
+    public long ExpiredRows { get; private set; }
+
+    /// <summary>The rows that <see cref="RunAsync"/> restored.</summary>
+    public long Rows => backup.Manifest.Rows - ExpiredRows;
+
+    /// <summary>Whether expired rows are restored too. The time to live of all rows then restarts.</summary>
+    public bool RevivesExpired { get; init; }
+
     /// <summary>The number of shards; null keeps that of the source.</summary>
     internal int? Shards { get; init; }
 
     /// <param name="name">The collection's name there.</param>
-    /// <param name="progress">Is told of rows that are durable.</param>
+    /// <param name="progress">Is told of rows that are durable or left out.</param>
     /// <param name="ct">Ends it, and drops what there is of it.</param>
     public async Task RunAsync(string name, Func<long, Task> progress, CancellationToken ct)
     {
+        var now = Timestamp.FromUnixMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds());
         if (await target.HasAsync(name, ct))
         {
             throw MiniMilvusException.Invalid(ErrorReason.CollectionAlreadyExists,
@@ -50,7 +61,7 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
         try
         {
             await CreateAsync(staged, ct);
-            await InsertAsync(staged, progress, ct);
+            await InsertAsync(staged, now, progress, ct);
             IsLoaded = collection.IsLoaded && await LoadAsync(staged, ct);
             if (!IsLoaded)
             {
@@ -127,7 +138,7 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
     {
         var (collection, keyProperties) = (backup.Manifest.Collection, KeyProperties());
         var (bare, shards) = (collection with { Indexes = [] }, Shards ?? collection.Channels.Length);
-        var properties = collection.Properties.RemoveRange([TimeToLive.Property, .. keyProperties.Keys]);
+        var properties = collection.Properties.RemoveRange([TimeToLive.Property, RestoredAges.Property, .. keyProperties.Keys]);
         if (properties.TryGetValue(ConsistencyProperty, out var text)
             && !(Enum.TryParse<ConsistencyLevel>(text, ignoreCase: true, out var level) && level == collection.Consistency))
         {
@@ -176,24 +187,22 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
         }
     }
 
-    private async Task InsertAsync(string staged, Func<long, Task> progress, CancellationToken ct)
+    private async Task InsertAsync(string staged, Timestamp now, Func<long, Task> progress, CancellationToken ct)
     {
-        var (collection, inserted) = (backup.Manifest.Collection, 0L);
-        foreach (var shard in backup.Manifest.Segments.GroupBy(s => s.Channel))
+        using var inserts = new RestoredInserts(backup, target, staged, progress);
+        if (RevivesExpired || TimeToLive.Of(backup.Manifest.Collection) is not { } life)
         {
-            await foreach (var (id, rows) in backup.BatchesAsync(shard, InsertBytes, ct))
-            {
-                var partition = collection.Partitions.FirstOrDefault(p => p.Id == id)?.Name
-                    ?? throw MiniMilvusException.Corrupted($"{BackupManifest.Key}: expected a partition {id} for its segments, found none");
-                await target.InsertAsync(staged, partition, collection.Schema, rows, ct);
-                inserted += rows.Count;
-                await progress(inserted);
-            }
+            await inserts.InsertAllAsync(ct);
+        }
+        else if (await inserts.InsertLiveAsync(life, now, ct) is { IsEmpty: false } ages)
+        {
+            await target.SetPropertyAsync(staged, RestoredAges.Property, ages.ToString(), ct);
         }
 
-        if (inserted != backup.Manifest.Rows)
+        ExpiredRows = inserts.ExpiredRows;
+        if (inserts.InsertedRows != Rows)
         {
-            throw MiniMilvusException.Internal($"expected {backup.Manifest.Rows} rows restored, found {inserted}");
+            throw MiniMilvusException.Internal($"expected {Rows} rows restored, found {inserts.InsertedRows}");
         }
     }
 
@@ -220,9 +229,9 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
             return false;
         }
 
-        if (count != backup.Manifest.Rows)
+        if (count != Rows)
         {
-            throw MiniMilvusException.Internal($"expected {backup.Manifest.Rows} rows to be searchable, found {count}");
+            throw MiniMilvusException.Internal($"expected {Rows} rows to be searchable, found {count}");
         }
 
         string[] released = [.. partitions.Where(p => p.IsReleased).Select(p => p.Name)];

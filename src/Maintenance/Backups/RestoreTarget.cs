@@ -8,6 +8,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Time;
 using Status = MiniMilvus.Contracts.Wire.Common.Status;
 
 namespace MiniMilvus.Maintenance.Backups;
@@ -107,7 +108,9 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
     /// <summary>
     /// Waits while the server says "not now, nothing happened" (it has no room, say); what may have happened is not repeated.
     /// </summary>
-    public async Task InsertAsync(string name, string partition, Core.Schema.CollectionSchema schema, RowBatch rows, CancellationToken ct)
+    /// <returns>The timestamp of the last commit.</returns>
+    public async Task<Timestamp> InsertAsync(
+        string name, string partition, Core.Schema.CollectionSchema schema, RowBatch rows, CancellationToken ct)
     {
         var request = new InsertRequest { DbName = database, CollectionName = name, PartitionName = partition, NumRows = (uint)rows.Count };
         request.Base = RestoredRows.Mark();
@@ -115,16 +118,13 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
         {
             var field = schema.Find(column.Field)
                 ?? throw MiniMilvusException.Corrupted($"expected only columns of schema fields, found a column of field {column.Field}");
-            if (field.Function is null) // The server makes those anew.
-            {
-                request.FieldsData.AddPart(column.ToInsert(field), field);
-            }
+            request.FieldsData.AddPart(column.ToInsert(field), field);
         }
 
-        await InsertAsync(request, ct);
+        return await InsertAsync(request, ct);
     }
 
-    internal async Task InsertAsync(InsertRequest request, CancellationToken ct)
+    internal async Task<Timestamp> InsertAsync(InsertRequest request, CancellationToken ct)
     {
         var began = time.GetTimestamp();
         for (var backoff = new Backoff(time, TimeSpan.FromMilliseconds(50), PauseMax); ;)
@@ -139,7 +139,7 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
                         $"server {address}: expected {request.NumRows} rows inserted, found {answer.InsertCnt}");
                 }
 
-                return;
+                return new Timestamp(answer.Timestamp);
             }
 
             await backoff.WaitAsync(ct);

@@ -15,44 +15,48 @@ namespace MiniMilvus.Maintenance.Backups;
 /// </summary>
 internal sealed class TickOrder(
     IEnumerable<BackupSegment> segments, CollectionSchema schema, Func<BackupSegment, CancellationToken, ValueTask<SegmentReader>> open,
-    long batchBytes)
+    long batchBytes) : IDisposable
 {
     private const int ReadAheadBatches = 4;
     private readonly Queue<BackupSegment> _waiting = new(segments.OrderBy(s => s.MinTick));
     private readonly List<Cursor> _open = [];
 
-    public async IAsyncEnumerable<(PartitionId Partition, RowBatch Rows)> ReadAsync([EnumeratorCancellation] CancellationToken ct)
+    /// <summary>The tick of the last row that was read.</summary>
+    public Timestamp LastTick { get; private set; }
+
+    /// <summary>Returns null after the last row.</summary>
+    public async ValueTask<Timestamp?> NextTickAsync(CancellationToken ct) => (await NextAsync(ct))?.Tick;
+
+    /// <summary>Reads the remaining rows up to a tick, inclusive.</summary>
+    public async IAsyncEnumerable<(PartitionId Partition, RowBatch Rows)> ReadUntilAsync(
+        Timestamp last, [EnumeratorCancellation] CancellationToken ct)
     {
         var batches = new PartitionBatches(batchBytes);
-        try
+        while (await NextAsync(ct) is { } first && first.Tick <= last)
         {
-            while (await NextAsync(ct) is { } first)
+            var until = _open.Where(c => c != first).Select(c => c.Tick).Append(last)
+                .Append(_waiting.TryPeek(out var next) ? next.MinTick : Timestamp.Max).Min();
+            var ready = batches.Add(first.Partition, first.Take(until, batchBytes));
+            LastTick = first.TakenTick;
+            if (!await first.FillAsync(ct))
             {
-                var until = _open.Where(c => c != first).Select(c => c.Tick)
-                    .Append(_waiting.TryPeek(out var next) ? next.MinTick : Timestamp.Max).Min();
-                var ready = batches.Add(first.Partition, first.Take(until, batchBytes));
-                if (!await first.FillAsync(ct))
-                {
-                    first.Dispose();
-                    _open.Remove(first);
-                }
-
-                foreach (var batch in ready)
-                {
-                    yield return batch;
-                }
+                first.Dispose();
+                _open.Remove(first);
             }
 
-            foreach (var batch in batches.TakeRest())
+            foreach (var batch in ready)
             {
                 yield return batch;
             }
         }
-        finally
+
+        foreach (var batch in batches.TakeRest())
         {
-            _open.ForEach(c => c.Dispose());
+            yield return batch;
         }
     }
+
+    public void Dispose() => _open.ForEach(c => c.Dispose());
 
     private async ValueTask<Cursor?> NextAsync(CancellationToken ct)
     {
@@ -70,12 +74,15 @@ internal sealed class TickOrder(
     /// <summary>Reads a segment in windows of rows. A segment without block tables is one window, which is mapped.</summary>
     private sealed class Cursor(SegmentReader reader, PartitionId partition, CollectionSchema schema, long windowBytes) : IDisposable
     {
-        private readonly List<FieldSchema> _added = [.. schema.Fields.Where(field => reader.Manifest.Files.All(f => f.Field != field.Id))];
-        private readonly List<BlockTable> _tables =
-            [.. reader.Manifest.Files.Where(BlockTable.Exists).Select(file => BlockTable.Open(file, reader.Manifest.Rows))];
+        private readonly List<FieldSchema> _added =
+            [.. schema.Fields.Where(field => field.Function is null && reader.Manifest.Files.All(f => f.Field != field.Id))];
+
+        /// <summary>Backups of releases before 0.9.0 contain function outputs, which the server computes again.</summary>
+        private readonly List<SegmentFile> _files = [.. reader.Manifest.Files.Where(file => !schema.IsFunctionOutput(file.Field))];
 
         private readonly List<FileView> _views = [];
         private readonly List<Column> _columns = [];
+        private List<BlockTable>? _tables;
         private ReadOnlyMemory<long> _ticks;
         private long? _addedBytes;
         private int _at, _end;
@@ -83,6 +90,9 @@ internal sealed class TickOrder(
         public PartitionId Partition => partition;
 
         public Timestamp Tick => new((ulong)_ticks.Span[_at]);
+
+        /// <summary>The tick of the last row of a <see cref="Take"/>, until the next window is read.</summary>
+        public Timestamp TakenTick => new((ulong)_ticks.Span[_at - 1]);
 
         /// <summary>Reads the next window if this one is used up. Returns false at the end of the segment.</summary>
         public async ValueTask<bool> FillAsync(CancellationToken ct)
@@ -92,7 +102,8 @@ internal sealed class TickOrder(
                 return _at < _ticks.Length;
             }
 
-            var (count, isMapped) = (reader.Manifest.Rows - _end, _tables.Count < reader.Manifest.Files.Length);
+            _tables ??= [.. _files.Where(BlockTable.Exists).Select(file => BlockTable.Open(file, reader.Manifest.Rows))];
+            var (count, isMapped) = (reader.Manifest.Rows - _end, _tables.Count < _files.Count);
             while (!isMapped && count > 1 && _tables.Sum(table => table.BytesBetween(_end, _end + count - 1)) > windowBytes)
             {
                 count /= 2;
@@ -100,7 +111,7 @@ internal sealed class TickOrder(
 
             int[] rows = isMapped ? [] : [.. Enumerable.Range(_end, count)];
             _columns.Clear();
-            foreach (var field in reader.Manifest.Files.Select(file => file.Field))
+            foreach (var field in _files.Select(file => file.Field))
             {
                 var (column, view) = isMapped
                     ? await reader.ViewColumnAsync(field, ct)
@@ -115,7 +126,7 @@ internal sealed class TickOrder(
             return true;
         }
 
-        /// <summary>A copy of the next rows up to a tick, inclusive, with all fields of the schema. At least one row.</summary>
+        /// <summary>A copy of the next rows up to a tick, inclusive, with all fields but function outputs. At least one row.</summary>
         public RowBatch Take(Timestamp until, long bytes)
         {
             // A null vector takes as much space as any other, so added fields can be much larger than the stored row.

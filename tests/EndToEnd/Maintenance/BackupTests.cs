@@ -159,7 +159,7 @@ public sealed class BackupTests
         Assert.Equal(ledger.Acked, await client.GetCollection("copy").CountAsync("", ConsistencyLevel.Strong));
 
         var column = Directory.GetFiles(backup, "*.col", SearchOption.AllDirectories).Order().First();
-        Verbs.Flip(column, 100);
+        Verbs.Flip(column, 130); // A value. Damage to the headers before it would be harmless.
         (code, text) = await Verbs.RunAsync([.. restore[1..^1], "damaged"]);
         Assert.True(code == 1, text);
         Assert.Contains(Path.GetFileName(column), text, StringComparison.Ordinal);

@@ -1,5 +1,6 @@
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.Workload;
@@ -24,6 +25,11 @@ internal sealed class BackupRestore(SimWorld world, SimClient client, SimOperato
         DbName = "default",
         Grantor = new() { Privilege = new() { Name = "Query" } },
     };
+
+    /// <summary>When the restore of each collection began, by the clock of its command.</summary>
+    private readonly Dictionary<BackupReader, Timestamp> _began = [];
+
+    private bool RevivesExpired => world.Seed % 3 == 0;
 
     /// <summary>Lets all users query all collections, or ends that.</summary>
     public Task ChangeGrantAsync(OperatePrivilegeType type) =>
@@ -54,8 +60,11 @@ internal sealed class BackupRestore(SimWorld world, SimClient client, SimOperato
             .OrderBy(c => c.Content.TimeToLive == 0))
         {
             var found = await reader.ReadAsync(source.Manifest.Collection.Name);
+            var expired = expected.TimeToLive == 0 || RevivesExpired
+                ? Timestamp.Zero
+                : _began[source].Minus(TimeSpan.FromSeconds(expected.TimeToLive));
             var difference = found.Difference(expected.Partitions, expected.TimeToLive)
-                ?? CollectionContent.Difference(expected.Rows, found.Rows)
+                ?? CollectionContent.Difference(await StoredBackup.RowsAfterAsync(source, expired, world.Violations), found.Rows)
                 ?? (found.Aliases.SetEquals(expected.Aliases) ? null : $"has the aliases [{string.Join(' ', found.Aliases)}]");
             if (difference is not null)
             {
@@ -85,11 +94,22 @@ internal sealed class BackupRestore(SimWorld world, SimClient client, SimOperato
                 var target = new RestoreTarget(invoker, address, "default", command.Time);
                 var sources = backup.Collections.ConvertAll(c => c.Reader);
                 await new DeploymentRestore(backup.Manifest, sources, invoker, address, command.Output, command.Time) { Resumes = resumes }
-                    .RunAsync(
-                        source => source == stopsAt ? throw MiniMilvusException.Invalid("interrupted")
-                            : new RestoreJob(source, target, command.Platform.RandomHex(8), command.Output, command.Time)
-                                .RunAsync(source.Manifest.Collection.Name, _ => Task.CompletedTask, default),
-                        default);
+                    .RunAsync(RestoreCollectionAsync, default);
+
+                Task RestoreCollectionAsync(BackupReader source)
+                {
+                    if (source == stopsAt)
+                    {
+                        throw MiniMilvusException.Invalid("interrupted");
+                    }
+
+                    _began[source] = Timestamp.FromUnixMilliseconds(command.Time.GetUtcNow().ToUnixTimeMilliseconds());
+                    var job = new RestoreJob(source, target, command.Platform.RandomHex(8), command.Output, command.Time)
+                    {
+                        RevivesExpired = RevivesExpired,
+                    };
+                    return job.RunAsync(source.Manifest.Collection.Name, _ => Task.CompletedTask, default);
+                }
             });
             return null;
         }

@@ -1,6 +1,7 @@
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Simulation.Model;
@@ -24,24 +25,34 @@ internal sealed record StoredBackup(DeploymentManifest Manifest, List<(BackupRea
         foreach (var id in manifest.Collections)
         {
             var reader = await BackupReader.OpenAsync(await CopyAsync(LocalObjectStore.View(disk, RootOf(id))), default);
-            var (record, rows) = (reader.Manifest.Collection, new List<StoredRow>());
-            var columns = new CollectionModel(record.Name, 1, violations) { HasText = record.Schema.Fields.Any(f => f.Name == "text") };
-            foreach (var segment in reader.Manifest.Segments)
-            {
-                var partition = record.Partitions.Single(p => p.Id == segment.Partition).Name;
-                await foreach (var batch in reader.RowsAsync([segment], batchBytes: 1 << 20, default))
-                {
-                    var fields = batch.Columns.Select(column => column.ToInsert(record.Schema.Find(column.Field)!)).ToList();
-                    rows.AddRange(columns.RowsOf(fields).Select(row => new StoredRow(partition, row.Key, row.Value)));
-                }
-            }
-
+            var record = reader.Manifest.Collection;
+            var rows = await RowsAfterAsync(reader, Timestamp.Zero, violations);
             backup.Collections.Add((reader, new(
                 rows, [.. record.Partitions.Select(p => p.Name)], [.. manifest.Aliases.Where(a => a.Collection == id).Select(a => a.Alias)],
                 (int)(TimeToLive.Of(record)?.TotalSeconds ?? 0))));
         }
 
         return backup;
+    }
+
+    /// <summary>The rows of a collection that were committed after a tick.</summary>
+    public static async Task<List<StoredRow>> RowsAfterAsync(BackupReader reader, Timestamp tick, Violations violations)
+    {
+        var (record, rows) = (reader.Manifest.Collection, new List<StoredRow>());
+        var columns = new CollectionModel(record.Name, 1, violations) { HasText = record.Schema.Fields.Any(f => f.Name == "text") };
+        foreach (var segment in reader.Manifest.Segments)
+        {
+            var partition = record.Partitions.Single(p => p.Id == segment.Partition).Name;
+            using var order = reader.Merge([segment], batchBytes: 1 << 20);
+            await order.ReadUntilAsync(tick, default).CountAsync();
+            await foreach (var (_, batch) in order.ReadUntilAsync(Timestamp.Max, default))
+            {
+                var fields = batch.Columns.Select(column => column.ToInsert(record.Schema.Find(column.Field)!)).ToList();
+                rows.AddRange(columns.RowsOf(fields).Select(row => new StoredRow(partition, row.Key, row.Value)));
+            }
+        }
+
+        return rows;
     }
 
     public (BackupManifest Manifest, CollectionContent Content)? Find(string name) =>
