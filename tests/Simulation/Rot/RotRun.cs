@@ -76,7 +76,9 @@ internal sealed class RotRun(int seed)
         else if (!world.Violations.Any)
         {
             var possible = Damage.FindAll(_final!, _earlier, _random);
-            var drawn = possible.Where(kind => !s_localKinds.Contains(kind.Key)).OrderBy(kind => _random.Next() / WeightOf(kind.Key));
+
+            // RunOnEachFile covers the derived files. Here they would crowd out the damage of logs.
+            var drawn = possible.Where(kind => !FileKinds.IsDerived(kind.Key)).OrderBy(kind => _random.Next() / WeightOf(kind.Key));
             foreach (var kind in drawn.Take(Victims).Concat(possible.Where(kind => s_localKinds.Contains(kind.Key))).ToList())
             {
                 Try(new(_final!, history, options), Pick([.. kind])());
