@@ -19,7 +19,6 @@ public sealed class DerivedDamageTests : IAsyncLifetime
 
     private readonly RestServer _before = new(), _after = new();
     private readonly TemporaryFolder _backup = new();
-    private readonly StringWriter _output = new();
     private string _hits = "";
 
     private HostOptions Options => TestHost.In(_before.Folder) with { DataNode = new() { SmallSegmentRows = 0 } };
@@ -54,19 +53,19 @@ public sealed class DerivedDamageTests : IAsyncLifetime
     {
         await _after.DisposeAsync();
         await _before.DisposeAsync();
-        await _output.DisposeAsync();
         _backup.Delete();
     }
 
     [Fact]
-    public async Task Damaged_function_output_is_not_needed_by_a_backup_and_is_computed_again_by_a_repair()
+    public async Task Damaged_functionoutput_is_not_needed_by_a_backup_and_is_computed_again_by_a_repair()
     {
         Flip(Assert.Single(Directory.GetFiles(Segments, OutputFile, SearchOption.AllDirectories)));
 
         await BackUpAsync();
-        Assert.Equal(1, await VerifyVerb.RunAsync(new(Options, _output), againstLog: true, default));
+        using var output = new StringWriter();
+        Assert.Equal(1, await VerifyVerb.RunAsync(new(Options, output), againstLog: true, default));
         Assert.Equal(0, await CommandLine.RunAsync(["repair", "segments", "--confirm", "--data", _before.Folder]));
-        Assert.True(await VerifyVerb.RunAsync(new(Options, _output), againstLog: true, default) == 0, _output.ToString());
+        Assert.True(await VerifyVerb.RunAsync(new(Options, output), againstLog: true, default) == 0, output.ToString());
 
         await _after.StartAsync(Options, ServerHooks.None);
         await RestoreAsync();
@@ -78,7 +77,7 @@ public sealed class DerivedDamageTests : IAsyncLifetime
 
     [Theory]
     [InlineData(null), InlineData(OutputFile), InlineData("manifest-*.json")]
-    public async Task Backup_that_contains_function_outputs_is_restored_despite_damage_to_derived_files(string? damaged)
+    public async Task Backup_that_contains_functionoutputs_is_restored_despite_damage_to_derived_files(string? damaged)
     {
         await BackUpAsync();
         await UseSourceFilesAsync();
@@ -119,13 +118,13 @@ public sealed class DerivedDamageTests : IAsyncLifetime
     private async Task BackUpAsync()
     {
         var request = new BackupRequest("default", "docs", _backup.Path, At: null);
-        Assert.Equal(0, await BackupVerb.BackupAsync(Options, request, _output, TimeProvider.System, default));
+        Assert.Equal(0, await BackupVerb.BackupAsync(Options, request, TextWriter.Null, TimeProvider.System, default));
     }
 
     private async Task RestoreAsync()
     {
         var request = new RestoreRequest(_backup.Path, _after.Server.GrpcAddress, null, "restored", IsCheck: false);
-        Assert.Equal(0, await BackupVerb.RestoreAsync(request, _output, TimeProvider.System, default));
+        Assert.Equal(0, await BackupVerb.RestoreAsync(request, TextWriter.Null, TimeProvider.System, default));
     }
 
     /// <summary>Gives the backup the form of release 0.8.0, which copied every column and recorded no sizes.</summary>
