@@ -46,11 +46,14 @@ public sealed class CountingObjectStore : IObjectStore, IDisposable
     /// <summary>All zero for a class that saw no request.</summary>
     public ObjectRequestTotals TotalsOf(string keyClass) => _classes.TryGetValue(keyClass, out var tally) ? tally.Read() : default;
 
-    /// <summary>The first two parts of a key that has three or more (logs/NAME, segments/COLLECTION), else the first.</summary>
+    /// <summary>
+    /// The first two parts of a key that has three or more (logs/NAME, segments/COLLECTION), else the first. Users name the folders below
+    /// import/, and metrics need no login, so those are left out.
+    /// </summary>
     public static string ClassOf(string key)
     {
         var first = key.IndexOf('/', StringComparison.Ordinal);
-        var second = first < 0 ? -1 : key.IndexOf('/', first + 1);
+        var second = first < 0 || key.StartsWith("import/", StringComparison.Ordinal) ? -1 : key.IndexOf('/', first + 1);
         return second >= 0 ? key[..second] : first >= 0 ? key[..first] : key;
     }
 

@@ -77,6 +77,7 @@ public sealed class CountingObjectStoreTests : IDisposable
     [InlineData("logs/a/", "logs/a")]
     [InlineData("logs/", "logs")]
     [InlineData("logs/a", "logs")]
+    [InlineData("import/shop/rows.json", "import")]
     [InlineData("file", "file")]
     [InlineData("", "")]
     public void A_key_has_a_class(string key, string expected) => Assert.Equal(expected, CountingObjectStore.ClassOf(key));
