@@ -208,8 +208,9 @@ public sealed class StreamingNodeRole(
             .Select(c => FaultReport.OfWrites(c.Name, "the shard cannot flush", "see its failing job")),
     ];
 
-    private RecoveryStore? Checkpoints =>
-        Objects is null || options.RecoveryCheckpointBytes == 0 ? null : new RecoveryStore(Objects, time, logger);
+    private RecoveryStore? Checkpoints => Objects is null || options.RecoveryCheckpointBytes == 0
+        ? null
+        : new RecoveryStore(Objects, time, logger) { RepairTermOf = channel => catalog.Current.CommandTerms.GetValueOrDefault(channel) };
 
     private bool CanHandOverChannels(CatalogSnapshot view) =>
         view.Assignments.Values.Any(a => a.NodeId == _node && !_service.IsCorrupt(a.Channel))

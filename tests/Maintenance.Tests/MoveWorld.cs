@@ -57,6 +57,8 @@ internal sealed class MoveWorld : IMetadataStores
     public async Task RequireCurrentAsync(MetadataStoreKind kind, IMetaStore meta, CancellationToken ct) =>
         await DeploymentMark.RequireAsync(meta, Objects, "the storage", "ours", _ => new(false), ct);
 
+    public Task TakeOverAsync(MetadataStoreKind kind, IMetaStore meta, CancellationToken ct) => Task.CompletedTask;
+
     private async ValueTask<T> WriteAsync<T>(Func<ValueTask<T>> write)
     {
         var result = _stepsLeft-- > 0 ? await write() : throw new OperationCanceledException();

@@ -87,10 +87,16 @@ internal sealed class NodeMembership(
 
     /// <summary>
     /// Resumes the session of a node that lost its connection. It keeps its id, and therefore its shards and channels. Throws Fenced if
-    /// another process has since registered from the same address.
+    /// another process has since registered from the same address, and NotFound if a repair or a move has deposed the node.
     /// </summary>
     public async ValueTask ResumeAsync(NodeSession session, CancellationToken connection)
     {
+        if (session.NodeId < sessions.FirstNode)
+        {
+            throw MiniMilvusException.NotFound(
+                ErrorReason.Unspecified, $"node {session.NodeId} started before the deployment was repaired or moved");
+        }
+
         using var turn = await _gate.EnterAsync(connection);
         if (session.Role != NodeSession.DataNode
             && sessions.FindAll(session.Role, session.Address).FirstOrDefault(s => s.NodeId > session.NodeId) is { } newer)

@@ -26,6 +26,9 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
 
     public List<NodeSession> Records => [.. _records.Values.OrderBy(s => s.NodeId)];
 
+    /// <summary>Nodes with lower ids were deposed by a repair or a move (D11).</summary>
+    public long FirstNode { get; private set; }
+
     /// <summary>
     /// Loads the previous coordinator's sessions. Those of remote nodes are kept, with their reader positions, until the node reconnects or
     /// the caller ends them. The others are deleted.
@@ -33,9 +36,10 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
     /// <returns>The sessions that are kept.</returns>
     public async Task<ImmutableArray<NodeSession>> StartAsync(CancellationToken ct)
     {
+        FirstNode = await meta.GetAsync(CatalogKeys.FirstNode, ct) is { } first ? CatalogCodec.Number(first) : 0;
         var stored = (await meta.RangeAsync(CatalogKeys.SessionPrefix, ct)).Entries
             .Select(e => (Session: CatalogCodec.Session(e), e.ModRevision)).ToList();
-        foreach (var (session, revision) in stored.Where(s => s.Session.Address.Length > 0))
+        foreach (var (session, revision) in stored.Where(s => s.Session.Address.Length > 0 && s.Session.NodeId >= FirstNode))
         {
             (_sessions[session.NodeId], _records[session.NodeId], _revisions[session.NodeId]) = (session, session, revision);
             history.NodeInherited(session);

@@ -8,6 +8,9 @@ namespace MiniMilvus.Engine.Commands;
 /// <param name="AcceptsOldMetadata">Whether the plan is valid for metadata that is older than its data.</param>
 internal sealed record RepairPlanVerb(Func<RepairSource, Task<List<RepairStep>>> Plan, bool AcceptsOldMetadata = false)
 {
+    /// <summary>Whether the plan changes no record, so that it needs no takeover.</summary>
+    public bool RunsBesideServer { get; init; }
+
     public static string OptionOf(Consent consent) => consent switch
     {
         Consent.Change => "--confirm",
@@ -26,23 +29,47 @@ internal sealed record RepairPlanVerb(Func<RepairSource, Task<List<RepairStep>>>
             throw MiniMilvusException.Invalid(error); // D2
         }
 
-        var source = await deployment.ReadForRepairAsync(ct);
-        var steps = await Plan(source);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        await using var owned = new OwnedResources();
+        var takesOver = given > Consent.None && !RunsBesideServer;
+        List<RepairStep> steps = [];
+        if (!takesOver || AcceptsOldMetadata)
+        {
+            // A takeover writes, so old metadata must first prove acceptable (D2).
+            steps = await Plan(await deployment.ReadForRepairAsync(ct));
+            takesOver &= IsAccepted(steps, given);
+        }
+
+        var takeover = takesOver ? await MetadataStores.TakeOverAsync(command, owned, ending.Cancel, ct) : null;
+        if (takeover is not null)
+        {
+            if (AcceptsOldMetadata)
+            {
+                await takeover.FenceLogsAsync(name: null, ending.Token); // This plan adopts log segments.
+            }
+
+            steps = await Plan(await deployment.ReadForRepairAsync(ending.Token));
+        }
+
         foreach (var step in steps)
         {
             await output.WriteLineAsync(step.Text);
         }
 
-        var needed = steps.Select(step => step.Needs).DefaultIfEmpty().Max();
-        if (needed > Consent.None && needed <= given)
+        if (IsAccepted(steps, given))
         {
-            await MetadataStores.RepairAsync(command, steps, source.Metadata.Revision, ct);
+            await (takeover?.ApplyAsync(steps, ending.Token) ?? MetadataStores.ChangeObjectsAsync(command, steps, ct));
         }
 
+        var needed = ConsentFor(steps);
         await output.WriteLineAsync(steps.Count == 0 ? "nothing to repair"
             : needed is Consent.None or Consent.Impossible ? "nothing was written"
             : needed > given ? $"nothing was written: repeat the command with {OptionOf(needed)} to apply this"
             : "repaired");
         return needed > given ? 1 : 0;
     }
+
+    private static Consent ConsentFor(List<RepairStep> steps) => steps.Select(step => step.Needs).DefaultIfEmpty().Max();
+
+    private static bool IsAccepted(List<RepairStep> steps, Consent given) => ConsentFor(steps) > Consent.None && ConsentFor(steps) <= given;
 }

@@ -12,13 +12,16 @@ using MiniMilvus.Storage.Progress;
 
 namespace MiniMilvus.Engine.Wiring;
 
-/// <summary>Opens the stores for a move, or a repair of the metadata, as a coordinator does, which excludes a server.</summary>
+/// <summary>Opens the stores for a move or a repair as a coordinator does, which excludes a server.</summary>
 internal sealed class MetadataStores(HostOptions options, CommandContext command, OwnedResources resources) : IMetadataStores
 {
     private readonly Platform _platform = command.Platform;
     private readonly Dictionary<MetadataStoreKind, StoreOpener> _opened = [];
     private MetadataStoreKind _source;
     private bool _movesData;
+
+    /// <summary>A store that loses its ownership fails its next transaction, so only a change of files needs this.</summary>
+    private Action Lost { get; init; } = () => { };
 
     private string Folder => Path.Combine(Path.GetFullPath(options.DataFolder), "meta");
 
@@ -56,21 +59,25 @@ internal sealed class MetadataStores(HostOptions options, CommandContext command
         ? command
         : throw MiniMilvusException.Invalid("a repair needs the coordinator's own settings, without --coordinator");
 
-    /// <summary>Applies a repair, unless the metadata has changed since the revision that it was planned on.</summary>
-    public static async Task RepairAsync(CommandContext command, List<RepairStep> steps, long revision, CancellationToken ct)
+    /// <summary>Owns the metadata and deposes all nodes, until the resources are disposed. Throws Conflict if a server is running.</summary>
+    /// <param name="lost">Called if another process takes the metadata or the folder.</param>
+    public static async Task<Takeover> TakeOverAsync(CommandContext command, OwnedResources resources, Action lost, CancellationToken ct)
     {
         var options = RequireOwnSettings(command).Options;
-        await using var resources = new OwnedResources();
         var alone = options with { Roles = Roles.All, Coordinator = options.Coordinator with { EnableActiveStandby = false } };
-        var stores = new MetadataStores(alone, command with { Output = TextWriter.Null }, resources);
-        var objects = await stores.Open(alone).ConnectAsync(mayCreate: false, ct);
-        var meta = steps.Exists(step => step.Records.Count > 0) ? await stores.OwnAsync(await stores.FindAsync(objects, ct), ct) : null;
-        if (meta is not null && (await meta.RangeAsync("", ct)).Entries.Any(e => e.ModRevision > revision && e.Lease == 0))
-        {
-            throw MiniMilvusException.Conflict(ErrorReason.NotReady, "a server has run since the repair was planned; repeat the command");
-        }
+        var stores = new MetadataStores(alone, command with { Output = TextWriter.Null }, resources) { Lost = lost };
+        var kind = await stores.FindAsync(await stores.Open(alone).ConnectAsync(mayCreate: false, ct), ct);
+        var takeover = new Takeover(await stores.OwnAsync(kind, ct), stores._opened[kind], command, resources);
+        await takeover.DeposeNodesAsync(ct);
+        return takeover;
+    }
 
-        await RepairStep.ApplyAsync(steps, meta, objects, ct);
+    /// <summary>Applies a repair that changes no record, and can therefore run beside a server.</summary>
+    public static async Task ChangeObjectsAsync(CommandContext command, List<RepairStep> steps, CancellationToken ct)
+    {
+        await using var resources = new OwnedResources();
+        var stores = new MetadataStores(command.Options, command, resources).Open(command.Options);
+        await RepairStep.ApplyAsync(steps, meta: null, await stores.ConnectAsync(mayCreate: false, ct), ct);
     }
 
     public string NameOf(MetadataStoreKind kind) => kind switch
@@ -90,9 +97,18 @@ internal sealed class MetadataStores(HostOptions options, CommandContext command
             return await OwnBucketAsync(stores, ct);
         }
 
-        var meta = await stores.OpenMetaAsync(remote: () => throw new InvalidOperationException("a coordinator opens its own store"), ct);
-        await (_movesData ? stores.OwnAsync("logs", ct) : Task.CompletedTask); // A streaming node can outlive its coordinator.
-        return meta;
+        return await stores.OpenMetaAsync(remote: () => throw new InvalidOperationException("a coordinator opens its own store"), ct);
+    }
+
+    /// <summary>A move of only the metadata changes no log, so it does not need the log stores. The next owner fences as usual.</summary>
+    public async Task TakeOverAsync(MetadataStoreKind kind, IMetaStore meta, CancellationToken ct)
+    {
+        var takeover = new Takeover(meta, _opened[kind], command, resources);
+        await takeover.DeposeNodesAsync(ct);
+        if (_movesData)
+        {
+            await takeover.FenceLogsAsync(name: null, ct);
+        }
     }
 
     public async Task RequireCurrentAsync(MetadataStoreKind kind, IMetaStore meta, CancellationToken ct)
@@ -169,9 +185,8 @@ internal sealed class MetadataStores(HostOptions options, CommandContext command
             : "start the server with these settings");
     }
 
-    /// <summary>A store that loses its ownership fails its next transaction, so the notification is not needed.</summary>
     private StoreOpener Open(HostOptions settings) =>
-        new(settings, command.Hooks, _platform, NoStations.Instance, resources, failed: _ => { }, NullLogger.Instance);
+        new(settings, command.Hooks, _platform, NoStations.Instance, resources, failed: _ => Lost(), NullLogger.Instance);
 
     private async Task<IMetaStore> OwnBucketAsync(StoreOpener stores, CancellationToken ct)
     {

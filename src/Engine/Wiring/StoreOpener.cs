@@ -281,7 +281,7 @@ internal sealed class StoreOpener(
 
     /// <summary>
     /// Streaming nodes can share a folder if the log is on log stores. Sealed segments have unique names and need no conditional put (W7),
-    /// and the epoch file fences any older local segment (W3). The shared lock still excludes <c>repair log</c>.
+    /// and the epoch file fences any older local segment (W3).
     /// </summary>
     private async Task LockLogsAsync(CancellationToken ct)
     {

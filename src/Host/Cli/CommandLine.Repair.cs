@@ -45,7 +45,7 @@ internal static partial class CommandLine
             WithPlan(new("metadata", "Verify and accept metadata that is older than its data, as in a copy of a running server"), load,
                 (_, ct) => new(source => new MetadataRepair(source).PlanAsync(ct), AcceptsOldMetadata: true)),
             WithPlan(new("space", "List the space of each collection, or free a full bucket by deleting one's files") { collection }, load,
-                (parsed, ct) => new(source => SpaceRepair.PlanAsync(source, parsed.GetValue(collection), ct))),
+                (parsed, ct) => new(source => SpaceRepair.PlanAsync(source, parsed.GetValue(collection), ct)) { RunsBesideServer = true }),
         };
     }
 

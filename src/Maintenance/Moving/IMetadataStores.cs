@@ -13,4 +13,7 @@ internal interface IMetadataStores
 
     /// <summary>Throws unless a server could start on this copy of the metadata (D2).</summary>
     Task RequireCurrentAsync(MetadataStoreKind kind, IMetaStore meta, CancellationToken ct);
+
+    /// <summary>Makes the nodes that still run on this copy of the metadata harmless (D11).</summary>
+    Task TakeOverAsync(MetadataStoreKind kind, IMetaStore meta, CancellationToken ct);
 }

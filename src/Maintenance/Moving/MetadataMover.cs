@@ -67,6 +67,7 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
         var target = await stores.OwnAsync(to, ct);
         var move = new MetadataMove((known?.Move?.Number ?? 0) + 1, id, to, stores.NameOf(to), CopyState.Incoming);
         await RequireVacantAsync(target, move.Place, stored, ct);
+        await stores.TakeOverAsync(from, source, ct);
         await MarkAsync(target, stored, move, ct);
         await CopyAsync(await ExportAsync(source, Encode(stored, move), ct), target, id, ct);
         await MarkAsync(source, stored, move with { State = CopyState.Retired }, ct);

@@ -15,7 +15,7 @@ namespace MiniMilvus.Maintenance.Repair;
 
 /// <summary>
 /// Gives damaged entries of logs up, so that their channels open again. No entry moves: positions are in checkpoints, segments and delete
-/// files. Looking changes nothing; who repairs owns the folder. Errors: Unavailable (disk or metadata did not answer).
+/// files. Looking changes nothing; a repair needs a fenced log. Errors: Unavailable (disk or metadata did not answer).
 /// </summary>
 /// <param name="logs">Over the same place as <paramref name="disk"/>.</param>
 /// <param name="metadata">Tells what is truncated, what is in files, and which segments grow; without it nothing can be repaired.</param>
@@ -90,8 +90,10 @@ public sealed class LogRepair(LogInspector logs, Func<CancellationToken, ValueTa
         var openEnd = damage.Find(stretch => stretch.IsOpenEnded)?.End;
         var cut = Cuts ? damage.Find(s => s.IsOpenEnded || (s.IsGap && Losing(log, s.End, Timestamp.Max, catalog).Count > 0)) : null;
         var (needed, last) = (log.Segments.Where(s => s.State is not null && !(s.End <= log.TruncatedUntil)).ToList(), Timestamp.Zero);
+        var ends = needed.ToDictionary(s => s.Number, s => new LogPosition(s.Number, 0));
         await foreach (var stretch in needed.ToAsyncEnumerable().SelectMany(s => SegmentSalvage.StretchesAsync(logs, log, s, ct)))
         {
+            ends[stretch.First.Segment] = stretch.End;
             if (stretch.IsGap || stretch.First >= cut?.First)
             {
                 reconstruction.Lose(stretch.First, stretch.Count);
@@ -114,6 +116,12 @@ public sealed class LogRepair(LogInspector logs, Func<CancellationToken, ValueTa
         var place = disk is null ? "in a bucket"
             : rewritten.Find(s => (s.Replicas ?? s.SealedAs) is not null) is not { } other ? null
             : other.SealedAs is null ? "on log stores" : "in the object store";
+        if (place is not null)
+        {
+            // Damage can keep a takeover from ending a segment. A block that a fenced writer adds from now on is not part of this plan.
+            rewritten = rewritten.ConvertAll(s => s with { End = s.End ?? ends[s.Number] });
+        }
+
         return new LogLoss(
             log, [.. damage.SelectMany(stretch => stretch.Blocks).Select(block => $"{block.Where}: {block.Problem}")],
             Describe(log, reconstruction.GivenUp, openEnd, catalog),

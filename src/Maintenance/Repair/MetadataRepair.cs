@@ -81,13 +81,15 @@ internal sealed class MetadataRepair(RepairSource source)
         _steps.AddRange(await new SegmentRepair(adopted).PlanAsync(ct));
         await RemoveNewerFilesAsync(ct);
         _steps.AddRange(hidden.Expirations());
+        var nextId = Math.Max(_limits.Of(CatalogKeys.Ids), (ulong)_lastId) + (ulong)(_rows + IdMargin);
         _steps.Add(new(Consent.Change, $"OLDER {reason}. Accepting it keeps its {_catalog.Collections.Count} collections, "
             + $"{_catalog.Aliases.Count} aliases and its users; later changes to names, properties, snapshots and access are undone")
         {
             Objects = _outdated,
             Records =
             [
-                _limits.Raise(CatalogKeys.Ids, Math.Max(_limits.Of(CatalogKeys.Ids), (ulong)_lastId) + (ulong)(_rows + IdMargin)),
+                _limits.Raise(CatalogKeys.Ids, nextId),
+                .. OldNodes.Depose(source.Metadata, (long)nextId, terms: IdMargin), // Including those that this metadata does not know.
                 _limits.Raise(CatalogKeys.Tso, Math.Max(_limits.Of(CatalogKeys.Tso), _lastTick.Value + 1)),
                 .. marks.Where(m => !counters.Exists(m.IsReachedBy)).GroupBy(m => m.MetaKey, m => m.Count)
                     .Select(mark => new MetaOperation.Put(mark.Key, CatalogCodec.Encode(mark.Max()))),

@@ -26,6 +26,7 @@ public static class CatalogKeys
 
     public const string ReaderPrefix = "readers/";
     public const string SubscriptionPrefix = "subscriptions/";
+    internal const string DataTermPrefix = TermPrefix + "data/";
     internal const string LogCheckpointPrefix = "log-checkpoints/";
     internal const string TimelinePrefix = "timelines/";
     internal const string LeasePrefix = "catalog-leases/";
@@ -41,6 +42,9 @@ public static class CatalogKeys
 
     /// <summary>The end of the persisted window of ids.</summary>
     public const string Ids = "ids";
+
+    /// <summary>As text, the lowest id of a node that has started after the last repair or move.</summary>
+    internal const string FirstNode = "first-node";
 
     /// <summary>The number of pchannels, as text, of a cluster that was created with the default.</summary>
     public const string ChannelCount = "pchannels";

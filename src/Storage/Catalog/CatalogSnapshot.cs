@@ -51,6 +51,9 @@ public sealed record CatalogSnapshot
     /// <summary>The newest term of each pchannel's data node.</summary>
     public ImmutableDictionary<PChannel, Term> DataTerms { get; private init; } = ImmutableDictionary<PChannel, Term>.Empty;
 
+    /// <summary>The term in which a repair or a move last took each pchannel over. Such a record is never deleted.</summary>
+    public ImmutableDictionary<PChannel, Term> CommandTerms { get; private init; } = ImmutableDictionary<PChannel, Term>.Empty;
+
     /// <summary>As they are recorded, nodes that are gone included; see <see cref="ReplicasOf"/>.</summary>
     public ImmutableDictionary<VChannel, ShardReplicas> Replicas { get; private init; } =
         ImmutableDictionary<VChannel, ShardReplicas>.Empty;
@@ -295,6 +298,9 @@ public sealed record CatalogSnapshot
             case CatalogKeyKind.Term when CatalogKeys.PartAt(key, 1) == "data":
                 var term = new Term(CatalogCodec.Number(entry));
                 return this with { DataTerms = DataTerms.SetItem(new PChannel(CatalogKeys.LastPart(key)), term) };
+            case CatalogKeyKind.Term when CatalogKeys.PartAt(key, 1) == "command":
+                var channel = new PChannel(CatalogKeys.LastPart(key));
+                return this with { CommandTerms = CommandTerms.SetItem(channel, new Term(CatalogCodec.Number(entry))) };
             case CatalogKeyKind.Other when key == CatalogKeys.RevisionOffset:
                 return this with { RevisionOffset = CatalogCodec.Number(entry) };
             case CatalogKeyKind.Timeline when entry.ModRevision > TimelineRevision && CatalogCodec.Number(entry) > 0:

@@ -152,7 +152,7 @@ internal sealed class ChannelRecovery(
 
     private bool TryRestore(RecoveryCheckpoint checkpoint, LogMessage last)
     {
-        if (last.TimeTick != checkpoint.Tick)
+        if (last.TimeTick != checkpoint.Tick || last.Term < checkpoints!.RepairTermOf(channel))
         {
             return false;
         }

@@ -8,7 +8,7 @@ namespace MiniMilvus.StreamingNode.Recovery;
 
 /// <summary>
 /// Keeps one recovery checkpoint per pchannel in the object store. A checkpoint only shortens the replay, so failures are logged and not
-/// thrown. Writes need no fencing: a deposed owner's checkpoint is older, but still correct.
+/// thrown. Writes need no fencing: a deposed owner's checkpoint is older, but still correct, unless a repair has changed the log since.
 /// </summary>
 internal sealed class RecoveryStore(IObjectStore objects, TimeProvider time, ILogger logger)
 {
@@ -18,6 +18,9 @@ internal sealed class RecoveryStore(IObjectStore objects, TimeProvider time, ILo
     private static readonly TimeSpan s_loadTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan s_saveTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The term of a channel's last repair. The checkpoint of an earlier term may arrive after it, and must be ignored.</summary>
+    public Func<PChannel, Term> RepairTermOf { get; init; } = _ => Term.None;
 
     /// <returns>Null if there is no readable checkpoint.</returns>
     public async Task<RecoveryCheckpoint?> LoadAsync(PChannel channel, CancellationToken ct)

@@ -79,6 +79,11 @@ internal sealed class CoordinatorSession
 
                 connection = null;
             }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
+            {
+                lost(MiniMilvusException.Unavailable($"{e.Message}; its roles must restart", e)); // As after an outage.
+                return;
+            }
             catch (MiniMilvusException e)
             {
                 lost(e);

@@ -3,6 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Backends;
+using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.Metadata;
 using MiniMilvus.Woodpecker.Objects;
 using LogObjectKeys = MiniMilvus.Woodpecker.Objects.LogObjectKeys;
@@ -93,8 +94,11 @@ internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions opt
     public ValueTask SweepAsync(string log, long segment, string name, CancellationToken ct)
     {
         Sweeping?.Invoke(log, segment);
-        var keptPrefix = LogObjectKeys.Sealed(log, segment, name);
-        return DeleteAsync(LogObjectKeys.Segment(log, segment), key => !key.StartsWith(keptPrefix, StringComparison.Ordinal), ct);
+        return DeleteAsync(LogObjectKeys.Segment(log, segment), IsReplaced, ct);
+
+        // This process may have been paused while a repair replaced its copy with a newer one.
+        bool IsReplaced(string key) => LogObjectKeys.ParseSealed(key)?.Copy is not { } copy
+            || (copy != name && SealedCopies.NumberOf(copy) <= SealedCopies.NumberOf(name));
     }
 
     public ValueTask DropAsync(string log, long segment, string name, CancellationToken ct) =>

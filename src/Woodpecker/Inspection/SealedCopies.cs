@@ -11,8 +11,8 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Encodes segments of a log without a writer as sealed copies, for a move to a bucket or a repair outside a folder. Every entry keeps its
-/// position, so all checkpoints stay valid. A copy takes effect only with its record, which also ends an active segment (W4, W7).
+/// Encodes segments of a fenced log as sealed copies, for a move to a bucket or a repair outside a folder. Every entry keeps its position,
+/// so all checkpoints stay valid. A copy takes effect only with its record, which also ends an active segment (W4, W7).
 /// </summary>
 internal sealed class SealedCopies(LogInspector logs, MetaRange metadata)
 {
@@ -24,13 +24,20 @@ internal sealed class SealedCopies(LogInspector logs, MetaRange metadata)
     /// <summary>The records of the segments that have been encoded completely.</summary>
     public List<MetaOperation.Put> Records { get; } = [];
 
+    /// <summary>The number in a copy's name, which rises with each rewrite of a segment; 0 for a copy of log compaction.</summary>
+    public static long NumberOf(string? name) =>
+        name is not null && name.StartsWith(Prefix, StringComparison.Ordinal)
+        && long.TryParse(name.AsSpan(Prefix.Length), CultureInfo.InvariantCulture, out var number) ? number : 0;
+
     /// <inheritdoc cref="SegmentSalvage.EncodeAsync"/>
     public async IAsyncEnumerable<(string Key, ReadOnlyMemory<byte> Content)> EncodeAsync(
         LogInspection log, SegmentInspection segment, Func<LogPosition, byte[]?> replace, [EnumeratorCancellation] CancellationToken ct)
     {
         var record = LogRecords.Of(log.Name, metadata).Segments[segment.Number];
-        _ = int.TryParse(record.SealedAs?.Replace(Prefix, "", StringComparison.Ordinal), CultureInfo.InvariantCulture, out var earlier);
-        var (name, end) = (FormattableString.Invariant($"{Prefix}{earlier + 1}"), new LogPosition(segment.Number, 0));
+
+        // The term keeps the late puts of a deposed command out of this copy.
+        var name = FormattableString.Invariant($"{Prefix}{Math.Max(NumberOf(record.SealedAs) + 1, log.Epoch ?? 0)}");
+        var end = new LogPosition(segment.Number, 0);
         var parts = new SealedParts(log.Name, segment.End ?? end, BlockBytes, PartBytes);
         await foreach (var block in SegmentSalvage.EncodeAsync(logs, log, segment, replace, ct))
         {

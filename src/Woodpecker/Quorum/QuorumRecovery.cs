@@ -63,7 +63,7 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
 
     private async ValueTask<FenceDecision> FenceAsync(ReplicaSet set, ReplicaId id, Term epoch, ReplicaEnd?[] replies, CancellationToken ct)
     {
-        var failures = new List<string>();
+        var failures = new List<MiniMilvusException>();
         var pending = set.Stores.Select(FenceStoreAsync).ToList();
         while (pending.Count > 0)
         {
@@ -86,33 +86,36 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
             }
         }
 
+        // Damage is given as the cause only if every store has answered. None of them then accepts a write of an older term.
+        var damage = failures.TrueForAll(failure => failure.Kind == ErrorKind.Corrupted) ? failures.FirstOrDefault() : null;
+        var reasons = string.Join("; ", failures.Select(failure => failure.Message));
         throw MiniMilvusException.Unavailable(
             $"takeover of log segment {id} in term {epoch}: expected {Math.Max(set.Size.FenceReplies, set.Size.Acks)} of its log stores "
-            + $"{string.Join(", ", set.Stores)} to answer, found {replies.Count(r => r is not null)}: {string.Join("; ", failures)}");
+            + $"{string.Join(", ", set.Stores)} to answer, found {replies.Count(r => r is not null)}: {reasons}", damage);
 
         FenceDecision? Decide() => FenceDecision.TryMake(set.Size, [.. replies.Select(r => r?.Entries)]);
 
         // Stores reply at any time and on any thread, so the decision uses only the replies collected here.
-        async Task RecordReplyAsync(Task<(int Replica, ReplicaEnd? End, string Failure)> answered)
+        async Task RecordReplyAsync(Task<(int Replica, ReplicaEnd? End, MiniMilvusException? Failure)> answered)
         {
             pending.Remove(answered);
             var (replica, end, failure) = await answered;
             replies[replica] = end;
-            if (end is null)
+            if (failure is not null)
             {
                 failures.Add(failure);
             }
         }
 
-        async Task<(int Replica, ReplicaEnd? End, string Failure)> FenceStoreAsync(string store, int replica)
+        async Task<(int Replica, ReplicaEnd? End, MiniMilvusException? Failure)> FenceStoreAsync(string store, int replica)
         {
             try
             {
-                return (replica, await health.CallAsync(store, bytes: 0, (s, token) => s.FenceAsync(id, epoch.Value, token), ct), "");
+                return (replica, await health.CallAsync(store, bytes: 0, (s, token) => s.FenceAsync(id, epoch.Value, token), ct), null);
             }
             catch (MiniMilvusException e) when (e.Kind != ErrorKind.Fenced)
             {
-                return (replica, null, e.Message); // The store did not reply, or may have lost data (W5).
+                return (replica, null, e); // The store did not reply, or may have lost data (W5).
             }
         }
     }

@@ -59,7 +59,7 @@ public sealed class LogRepairTests
 
         await using (var again = await ServerProcess.StartAsync(folder.Data, settings))
         {
-            (code, text) = await Verbs.RunAsync("repair", "log", "--data", folder.Data);
+            (code, text) = await Verbs.RunAsync("repair", "log", "--accept-data-loss", "--data", folder.Data);
             Assert.True(code == 1 && text.Contains("is in use by process", StringComparison.Ordinal), $"{code}: {text}");
             using var client = again.Connect();
             var counts = new List<long>();
