@@ -59,7 +59,7 @@ internal sealed class MetadataStores(HostOptions options, CommandContext command
         ? command
         : throw MiniMilvusException.Invalid("a repair needs the coordinator's own settings, without --coordinator");
 
-    /// <summary>Owns the metadata and deposes all nodes, until the resources are disposed. Throws Conflict if a server is running.</summary>
+    /// <summary>Deposes all nodes, and owns the metadata until the resources are disposed. Throws if a server is running.</summary>
     /// <param name="lost">Called if another process takes the metadata or the folder.</param>
     public static async Task<Takeover> TakeOverAsync(CommandContext command, OwnedResources resources, Action lost, CancellationToken ct)
     {

@@ -67,7 +67,8 @@ public sealed class LogRepair(LogInspector logs, Func<CancellationToken, ValueTa
     /// <summary>Plans the repair of segments in a bucket or on log stores: sealed copies replace them.</summary>
     internal static async Task<RepairStep> PlanAsync(RepairSource source, LogLoss loss, CancellationToken ct)
     {
-        var (copies, objects) = (new SealedCopies(source.Logs, source.Metadata), await ForgetAsync(source.Objects, loss, ct));
+        var copies = new SealedCopies(source.Logs, source.Metadata) { NumberMin = loss.Log.Epoch ?? 0 };
+        var objects = await ForgetAsync(source.Objects, loss, ct);
         foreach (var segment in loss.Rewritten)
         {
             await foreach (var (key, content) in copies.EncodeAsync(loss.Log, segment, loss.Reconstruction.Replace, ct))

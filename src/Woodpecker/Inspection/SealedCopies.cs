@@ -21,6 +21,9 @@ internal sealed class SealedCopies(LogInspector logs, MetaRange metadata)
 
     private const int BlockBytes = 1 << 20, PartBytes = 16 << 20;
 
+    /// <summary>A repair passes its term, so that the late puts of a deposed repair cannot reach its copies.</summary>
+    public long NumberMin { get; init; }
+
     /// <summary>The records of the segments that have been encoded completely.</summary>
     public List<MetaOperation.Put> Records { get; } = [];
 
@@ -34,9 +37,7 @@ internal sealed class SealedCopies(LogInspector logs, MetaRange metadata)
         LogInspection log, SegmentInspection segment, Func<LogPosition, byte[]?> replace, [EnumeratorCancellation] CancellationToken ct)
     {
         var record = LogRecords.Of(log.Name, metadata).Segments[segment.Number];
-
-        // The term keeps the late puts of a deposed command out of this copy.
-        var name = FormattableString.Invariant($"{Prefix}{Math.Max(NumberOf(record.SealedAs) + 1, log.Epoch ?? 0)}");
+        var name = FormattableString.Invariant($"{Prefix}{Math.Max(NumberOf(record.SealedAs) + 1, NumberMin)}");
         var end = new LogPosition(segment.Number, 0);
         var parts = new SealedParts(log.Name, segment.End ?? end, BlockBytes, PartBytes);
         await foreach (var block in SegmentSalvage.EncodeAsync(logs, log, segment, replace, ct))
