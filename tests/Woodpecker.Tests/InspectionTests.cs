@@ -87,8 +87,9 @@ public sealed class InspectionTests
             var damaged = Assert.Single(blocks, b => b.Verdict != BlockVerdict.Intact);
             Assert.Equal(BlockVerdict.Damaged, damaged.Verdict);
             Assert.Equal($"log '{TestLog.Name}', segment 0, block {hurt}, offset {SegmentHeader.Bytes + (hurt * Block)}", damaged.Where);
+            var isInHeader = (at - SegmentHeader.Bytes) % Block < BlockHeader.Bytes;
             Assert.Equal(
-                Enumerable.Range(0, 8).Where(i => hurt == 5 || i != hurt), blocks.SelectMany(b => b.Entries).Select(TestLog.Number));
+                Enumerable.Range(0, 8).Where(i => isInHeader || i != hurt), blocks.SelectMany(b => b.Entries).Select(TestLog.Number));
         }
     }
 

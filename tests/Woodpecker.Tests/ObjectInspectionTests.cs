@@ -57,8 +57,9 @@ public sealed class ObjectInspectionTests : IAsyncDisposable
                 await PutAsync(Key(0, block), hurt);
                 var (_, blocks) = await InspectAsync(metadata);
                 AssertDamaged(blocks, block);
+                var isInHeader = at < BlockHeader.Bytes;
                 Assert.Equal(
-                    Enumerable.Range(0, 8).Where(i => i != block || block == 5), blocks.SelectMany(b => b.Entries).Select(TestLog.Number));
+                    Enumerable.Range(0, 8).Where(i => i != block || isInHeader), blocks.SelectMany(b => b.Entries).Select(TestLog.Number));
             }
 
             await PutAsync(Key(0, block), whole);

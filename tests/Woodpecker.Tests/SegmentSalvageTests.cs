@@ -87,7 +87,9 @@ public sealed class SegmentSalvageTests
         for (var hurt = 0; hurt < s_blocks.Length - (isFinished ? 0 : 1); hurt++)
         {
             var test = await WrittenAsync(isFinished);
-            test.Disk.Damage(Simulated.SegmentPath(0), (await BlocksAsync(test))[hurt].Offset + at, 4);
+            var offset = (await BlocksAsync(test))[hurt].Offset + at;
+            test.Disk.Damage(Simulated.SegmentPath(0), offset, 4);
+            test.Disk.Damage(Simulated.SegmentPath(0), offset + 1, 4); // A single byte of a header would be restored.
             var (lost, kept) = await RepairAsync(test);
             Assert.Equal(Enumerable.Range(s_blocks.Take(hurt).Sum(), s_blocks[hurt]), lost);
             Assert.Equal(Simulated.SegmentPath(0) + ".damaged", kept);
@@ -98,6 +100,7 @@ public sealed class SegmentSalvageTests
     [Theory]
     [InlineData("file header", 0)]
     [InlineData("footer", 0)]
+    [InlineData("block header", 0)]
     [InlineData("several blocks", 5)]
     [InlineData("cut", 8)]
     [InlineData("no file", 12)]
@@ -113,8 +116,12 @@ public sealed class SegmentSalvageTests
             case "footer":
                 test.Disk.Damage(path, blocks[^1].Offset + 3, 1);
                 break;
+            case "block header":
+                test.Disk.Damage(path, blocks[1].Offset + 9, 1);
+                break;
             case "several blocks":
                 test.Disk.Damage(path, blocks[1].Offset + 3, 1);
+                test.Disk.Damage(path, blocks[1].Offset + 9, 1);
                 test.Disk.Damage(path, blocks[3].Offset + 70, 1);
                 break;
             case "cut":

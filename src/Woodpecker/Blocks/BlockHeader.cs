@@ -83,6 +83,31 @@ internal readonly record struct BlockHeader(
         return header.Type is BlockType.Data or BlockType.Footer && header is { PayloadBytes: >= 0, EntryCount: >= 0, FirstEntry: >= 0 };
     }
 
+    /// <summary>
+    /// Finds the valid header that differs from these bytes in only one, by trying all. Other damage passes once in 260,000 times,
+    /// so the caller must still verify the payload and the position.
+    /// </summary>
+    public static bool TryRestore(ReadOnlySpan<byte> damaged, string log, long offset, out BlockHeader header)
+    {
+        header = default;
+        var candidate = damaged[..Math.Min(damaged.Length, Bytes)].ToArray();
+        for (var at = 0; at < candidate.Length; at++)
+        {
+            for (var value = 0; value <= byte.MaxValue; value++)
+            {
+                candidate[at] = (byte)value;
+                if (value != damaged[at] && TryRead(candidate, log, offset, out header))
+                {
+                    return true;
+                }
+            }
+
+            candidate[at] = damaged[at];
+        }
+
+        return false;
+    }
+
     private static uint HeaderCrc(ReadOnlySpan<byte> header, string log, long offset)
     {
         Span<byte> offsetAndName = stackalloc byte[8 + 200]; // A log name has at most 200 ASCII characters.

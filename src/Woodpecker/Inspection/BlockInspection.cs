@@ -1,4 +1,5 @@
 using MiniMilvus.Core;
+using MiniMilvus.Woodpecker.Blocks;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
@@ -28,9 +29,31 @@ public sealed record BlockInspection(
     /// <summary>Describes the log stores whose copy of this block, or of what precedes it, is damaged.</summary>
     internal IReadOnlyList<string> BadReplicas { get; init; } = [];
 
+    /// <summary>The intact block, if only its header is damaged and that could be restored (D9). No server can read it yet.</summary>
+    internal BlockInspection? Restored { get; init; }
+
     internal LogPosition End => First with { Entry = First.Entry + EntryCount };
 
     private string Location => Key is null ? $"offset {Offset}" : Offset == 0 ? $"object {Key}" : $"offset {Offset} of object {Key}";
+
+    /// <summary>Sets <see cref="Restored"/> if the restored header matches this place and the payload.</summary>
+    /// <param name="following">The bytes after the header.</param>
+    internal BlockInspection Restore(BlockHeader header, ReadOnlyMemory<byte> following)
+    {
+        if (header.Type != BlockType.Data || header.Segment != Segment || header.First < First || header.PayloadBytes > following.Length
+            || DecodedBlock.TryDecode(header, following[..header.PayloadBytes]) is not { } block)
+        {
+            return this;
+        }
+
+        var restored = this with
+        {
+            Verdict = BlockVerdict.Intact, Problem = null, PayloadBytes = header.PayloadBytes, First = header.First,
+            EntryCount = header.EntryCount, Epoch = header.Epoch, Confirmed = header.Confirmed,
+            Entries = [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])],
+        };
+        return this with { Restored = restored };
+    }
 
     /// <summary>Damage that has no stored bytes to show.</summary>
     internal static BlockInspection Missing(string log, LogPosition at, string problem) =>

@@ -64,7 +64,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
                 : badOffset is not null ? $"expected entry {next.Entry} or nothing, found {found}" : null;
             if (damage is not null)
             {
-                yield return Describe(read, BlockVerdict.Damaged, damage, offset);
+                yield return await RestoreAsync(Describe(read, BlockVerdict.Damaged, damage, offset), ct);
             }
             else if (read.Kind == BlockReadKind.Bad)
             {
@@ -80,6 +80,19 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
     }
 
     public ValueTask DisposeAsync() => _reader.DisposeAsync();
+
+    private async ValueTask<BlockInspection> RestoreAsync(BlockInspection damaged, CancellationToken ct)
+    {
+        var payloadOffset = damaged.Offset + BlockHeader.Bytes;
+        if (!request.ReadPayloads || !BlockHeader.TryRestore(damaged.Header.Span, log, damaged.Offset, out var header)
+            || header.PayloadBytes > file.Length - payloadOffset)
+        {
+            return damaged;
+        }
+
+        var payload = new byte[header.PayloadBytes];
+        return damaged.Restore(header, payload.AsMemory(0, await file.ReadAtAsync(payloadOffset, payload, ct)));
+    }
 
     private async ValueTask<(long Number, long Offset, BlockRead Read)> NextAsync(CancellationToken ct)
     {

@@ -97,9 +97,23 @@ public sealed class LogInspector
 
     /// <summary>A footer is required only if a later segment exists, because the metadata may record the end before it.</summary>
     internal IAsyncEnumerable<BlockInspection> ScanAsync(
-        LogInspection log, SegmentInspection segment, LogPosition confirmed, bool payloads, CancellationToken ct) =>
-        _storage.ScanAsync(log.Name, segment.Number, new(confirmed, log.Segments.Any(s => s.Number > segment.Number), payloads, segment),
-            ct);
+        LogInspection log, SegmentInspection segment, LogPosition confirmed, bool payloads, CancellationToken ct)
+    {
+        var request = new ScanRequest(confirmed, log.Segments.Any(s => s.Number > segment.Number), payloads, segment);
+        var firstNeeded = log.TruncatedUntil ?? LogPosition.Beginning;
+        var blocks = _storage.ScanAsync(log.Name, segment.Number, request, ct).SelectMany(WithRestored);
+        if (!OriginalBlocks.MayRemain(segment))
+        {
+            return blocks;
+        }
+
+        var unsealed = request with { Segment = segment with { SealedAs = null } };
+        return OriginalBlocks.FillGapsAsync(
+            blocks, () => _storage.ScanAsync(log.Name, segment.Number, unsealed, ct), firstNeeded, segment.End!.Value, ct);
+
+        IEnumerable<BlockInspection> WithRestored(BlockInspection block) =>
+            block.Restored?.End > firstNeeded ? [block, block.Restored] : [block];
+    }
 
     internal BlockInspection DescribeAbsence(LogInspection log, SegmentInspection segment, LogPosition from, LogPosition until) =>
         BlockInspection.Missing(log.Name, from, $"expected {(from.Entry == 0 ? _storage.SegmentStorageName : $"entry {from.Entry}")}, "

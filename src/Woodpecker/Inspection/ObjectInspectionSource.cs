@@ -55,20 +55,17 @@ internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptio
     {
         var listing = await ListObjectsAsync(log, segment, ct);
         var copy = request.Segment?.State is null ? (await listing.FindCompleteCopyAsync(this, ct))?.Name : request.Segment.SealedAs;
-        var (index, bytes, problem) = copy is null ? default : await listing.ReadIndexAsync(this, copy, ct);
-        if (problem is not null)
+        if (copy is null && !listing.Blocks.Numbers.Any())
         {
-            // Without its index, the blocks of a sealed segment cannot be located.
-            var (key, header) = (LogObjectKeys.SealedIndex(log, segment, copy!), bytes[..Math.Min(bytes.Length, BlockHeader.Bytes)]);
-            yield return BlockInspection.Missing(log, new(segment, 0), problem) with { Key = key, IsFooter = true, Header = header };
+            yield break;
         }
-        else if (index is not null || listing.Blocks.Numbers.Any())
+
+        var blocks = copy is null
+            ? new ObjectSegmentScan(this, log, segment, request, listing.Blocks).ReadAsync(ct)
+            : new SealedSegmentScan(this, log, segment, copy, request, listing).ReadAsync(ct);
+        await foreach (var block in blocks)
         {
-            await foreach (var block in index is null ? new ObjectSegmentScan(this, log, segment, request, listing.Blocks).ReadAsync(ct)
-                : new SealedSegmentScan(this, log, index, copy!, bytes, request, listing.PartsOf(copy!)).ReadAsync(ct))
-            {
-                yield return block;
-            }
+            yield return block;
         }
     }
 
@@ -98,11 +95,7 @@ internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptio
 
     /// <summary>Gets a block or only its header; null if it is absent. A store failure is never reported as absence (W11).</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetAsync(string key, bool payload, CancellationToken ct) =>
-        payload ? _objects.GetAsync(key, ct) : GetRangeAsync(key, 0, BlockHeader.Bytes, ct);
-
-    /// <summary>Reads a byte range of an object; null if the object does not exist.</summary>
-    public ValueTask<ReadOnlyMemory<byte>?> GetRangeAsync(string key, long offset, int bytes, CancellationToken ct) =>
-        _objects.GetRangeAsync(key, offset, bytes, ct);
+        payload ? _objects.GetAsync(key, ct) : _objects.GetRangeAsync(key, 0, BlockHeader.Bytes, ct);
 
     private async ValueTask<SegmentListing> ListObjectsAsync(string log, long segment, CancellationToken ct)
     {

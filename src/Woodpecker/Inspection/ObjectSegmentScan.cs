@@ -52,7 +52,7 @@ internal sealed class ObjectSegmentScan(ObjectInspectionSource source, string lo
 
             var found = Classify(number, bytes.Value);
             yield return found;
-            if (found is { IsFooter: true, Verdict: BlockVerdict.Intact })
+            if (found.IsFooter && (found.Verdict == BlockVerdict.Intact || !IsNextConfirmed))
             {
                 foreach (var (unacked, key) in blocks.Superseded.Where(b => b.Number == number)
                     .Concat(blocks.Numbers.Where(k => k > number).Select(k => (k, blocks.KeyOf(k)))))
@@ -83,8 +83,16 @@ internal sealed class ObjectSegmentScan(ObjectInspectionSource source, string lo
         if (!BlockHeader.TryRead(bytes.Span, log, number, out var header))
         {
             _isPreviousLost = true;
-            return Describe(number, BlockVerdict.Damaged,
+            var invalid = Describe(number, BlockVerdict.Damaged,
                 $"expected a valid header, found {Math.Min(bytes.Length, BlockHeader.Bytes)} invalid bytes", default, bytes);
+            if (request.ReadPayloads && BlockHeader.TryRestore(bytes.Span, log, number, out header))
+            {
+                invalid = invalid.Restore(header, bytes[BlockHeader.Bytes..]);
+                _nextEntry = invalid.Restored?.End.Entry ?? _nextEntry;
+            }
+
+            // Only a footer has no payload, so no entry is lost with it.
+            return invalid with { IsFooter = blocks.BytesOf(number, defaultBytes: 0) == BlockHeader.Bytes };
         }
 
         _confirmed = header.Confirmed > _confirmed ? header.Confirmed : _confirmed;

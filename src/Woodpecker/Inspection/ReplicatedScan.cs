@@ -40,6 +40,13 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
                         $"log segment {id}: entry {next.Entry} may be on log store {silent.Store}, which cannot be read: {silent.Outage}");
                 }
 
+                if (_replicas.SelectMany(replica => replica.Restorable).FirstOrDefault(b => b.Restored!.First == next) is { } restorable)
+                {
+                    yield return restorable with { Problem = $"entry {next.Entry} has a corrupt header on every log store that has it" };
+                    next = restorable.Restored!.End;
+                    continue;
+                }
+
                 var count = ahead is null ? await CountEntriesAsync(ct) - next.Entry : null;
                 if (count <= 0 && next >= request.Confirmed)
                 {
@@ -108,6 +115,9 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
         /// <summary>Its next intact block.</summary>
         public BlockInspection? Block { get; private set; }
 
+        /// <summary>The blocks before it of which only the header is damaged.</summary>
+        public List<BlockInspection> Restorable { get; } = [];
+
         public string? Outage { get; set; }
 
         /// <summary>The damage after its last intact block. Such a replica cannot vouch for the end of the segment (W5).</summary>
@@ -115,6 +125,7 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
 
         public async Task AdvanceAsync(LogPosition next, CancellationToken ct)
         {
+            Restorable.RemoveAll(block => block.Restored!.First < next);
             try
             {
                 while (Outage is null && !_hasEnded && !(Block?.First >= next))
@@ -126,6 +137,10 @@ internal sealed class ReplicatedScan(ReplicaSet set, ReplicaId id, ScanRequest r
                         Block = found.Verdict == BlockVerdict.Intact ? found : null;
                         Damage = Block is null ? $"the replica on log store {store} is corrupt at offset {found.Offset}" : null;
                         _problems.AddRange(Damage is null ? [] : [Damage]);
+                        if (found.Restored is not null)
+                        {
+                            Restorable.Add(found);
+                        }
                     }
                 }
             }

@@ -74,6 +74,7 @@ internal static class RetainedLog
                 if (block?.Verdict == BlockVerdict.Damaged)
                 {
                     damaged.Add(block);
+                    hasFooter |= block.IsFooter;
                     continue;
                 }
 
@@ -130,10 +131,11 @@ internal static class RetainedLog
     private static LogStretch Judge(
         LogInspection log, LogPosition? end, LogPosition first, LogPosition until, bool isOpenEnded, BlockInspection[] blocks)
     {
+        var mayBeFooter = blocks is [{ EntryCount: 0, Header.IsEmpty: false }] or [.., { IsFooter: true }];
         var kind = log.IsDeleted || end <= log.TruncatedUntil || first.Segment < log.TruncatedUntil?.Segment ? StretchKind.Unneeded
             : isOpenEnded ? StretchKind.Lost
             : until > first ? until <= log.TruncatedUntil ? StretchKind.Unneeded : StretchKind.Lost
-            : first >= end && blocks is not [{ EntryCount: 0, Header.IsEmpty: false }] ? StretchKind.Unneeded // That may be the footer.
+            : first >= end && !mayBeFooter ? StretchKind.Unneeded
             : StretchKind.Malformed;
         return new(kind, first, Math.Max(until.Entry - first.Entry, isOpenEnded ? 1 : 0), blocks) { IsOpenEnded = isOpenEnded };
     }

@@ -7,83 +7,97 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Scans the blocks of a sealed segment, then reports the index as its footer. The segment is immutable, so any mismatch with the index is
-/// damage.
+/// Scans the parts of a sealed copy, then reports its index as the footer. Blocks carry their own lengths and checksums, so a damaged index
+/// loses no entry (D9). An intact one must agree with the blocks, and tells where the parts after a lost one begin.
 /// </summary>
 internal sealed class SealedSegmentScan(
-    ObjectInspectionSource storage, string log, SealedIndex index, string copyName, ReadOnlyMemory<byte> indexBytes,
-    ScanRequest request, IReadOnlyDictionary<int, long> partSizes)
+    ObjectInspectionSource storage, string log, long segment, string copy, ScanRequest request, SegmentListing listing)
 {
+    private SealedIndex? _index;
+    private long _number, _nextEntry;
+
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        await using var ahead = new ReadAhead(index.Blocks.Select((_, number) => (long)number), number =>
+        (_index, var indexBytes, var problem) = await listing.ReadIndexAsync(storage, copy, ct);
+        var parts = _index?.Parts ?? listing.PartsOf(copy).Keys.DefaultIfEmpty(-1).Max() + 1;
+        var start = 0L;
+        for (var part = 0; part < parts; part++)
         {
-            var block = index.Blocks[(int)number];
-            return storage.GetRangeAsync(KeyOf(block), block.Offset, request.ReadPayloads ? block.Bytes : BlockHeader.Bytes, ct);
-        });
-        for (var number = 0; number < index.Blocks.Count; number++)
-        {
-            yield return Classify(number, await ahead.GetAsync(number));
+            var key = LogObjectKeys.SealedPart(log, segment, copy, part);
+            var bytes = await storage.GetAsync(key, payload: true, ct) ?? default;
+            for (var offset = 0; offset < bytes.Length;)
+            {
+                var block = Classify(bytes[offset..], part, offset, start + offset);
+                _nextEntry = Math.Max(_nextEntry, (block.Restored ?? block).End.Entry);
+                yield return block with { Key = key };
+                offset = block.Verdict == BlockVerdict.Intact
+                    ? offset + BlockHeader.Bytes + block.PayloadBytes
+                    : FindHeader(bytes.Span, offset + 1, start);
+            }
+
+            var length = _index?.Blocks.Where(block => block.Part == part).Sum(block => block.Bytes) ?? bytes.Length;
+            if (bytes.IsEmpty || bytes.Length < length)
+            {
+                var found = bytes.IsEmpty ? "no object" : $"only {bytes.Length} of its {length} bytes";
+                yield return Describe(bytes.Length, $"expected a part, found {found}", default, default) with { Key = key };
+            }
+
+            start += length;
         }
 
-        var end = new LogPosition(index.Segment, index.Entries);
-        var endsEarly = request.Confirmed > end && request.Confirmed.Segment == index.Segment;
-        yield return new BlockInspection(
-            log, index.Segment, Number: index.Blocks.Count, Offset: 0,
-            Verdict: endsEarly ? BlockVerdict.Damaged : BlockVerdict.Intact,
-            Problem: endsEarly ? $"expected entries up to {request.Confirmed}, found an index that ends at {end}" : null,
-            IsFooter: true, PayloadBytes: 0, First: end, EntryCount: 0, index.Epoch, Confirmed: end,
-            Header: indexBytes[..BlockHeader.Bytes], Entries: []) { Key = LogObjectKeys.SealedIndex(log, index.Segment, copyName) };
+        var end = new LogPosition(segment, _index?.Entries ?? _nextEntry);
+        if (request.Confirmed > end && request.Confirmed.Segment == segment)
+        {
+            problem ??= $"expected entries up to {request.Confirmed}, found an index that ends at {end}";
+        }
+
+        var footer = EncodedBlock.Footer(segment, end.Entry, _index?.Epoch ?? 0, end);
+        yield return Describe(0, problem, footer, indexBytes) with { Key = LogObjectKeys.SealedIndex(log, segment, copy) };
     }
 
-    private BlockInspection Classify(int number, ReadOnlyMemory<byte>? bytes)
+    /// <param name="location">The offset in the concatenation of all parts, which the header's checksum covers.</param>
+    private BlockInspection Classify(ReadOnlyMemory<byte> bytes, int part, int offset, long location)
     {
-        var expected = index.Blocks[number];
-        if (bytes is not { } found)
+        if (!BlockHeader.TryRead(bytes.Span, log, location, out var header)
+            || header.Type != BlockType.Data || header.Segment != segment || header.FirstEntry < _nextEntry)
         {
-            return Describe(number, "expected a part, found no object", default, default, null);
+            var problem = $"expected a valid header, found {Math.Min(bytes.Length, BlockHeader.Bytes)} invalid bytes";
+            var invalid = Describe(offset, problem, default, bytes) with { Key = LogObjectKeys.SealedPart(log, segment, copy, part) };
+            return request.ReadPayloads && BlockHeader.TryRestore(bytes.Span, log, location, out header)
+                ? invalid.Restore(header, bytes[BlockHeader.Bytes..])
+                : invalid;
         }
 
-        var isLastInPart = number + 1 == index.Blocks.Count || index.Blocks[number + 1].Part > expected.Part;
-        if (isLastInPart && partSizes.TryGetValue(expected.Part, out var size) && size != expected.Offset + expected.Bytes)
+        var size = (int)Math.Min(BlockHeader.Bytes + (long)header.PayloadBytes, bytes.Length);
+        var found = new SealedBlock(header.FirstEntry, header.EndEntry, part, offset, size, header.PayloadCrc, location);
+        if (_index is not null && _index.Blocks.ElementAtOrDefault(_index.Find(header.FirstEntry)) != found)
         {
-            return Describe(number, $"expected a part of {expected.Offset + expected.Bytes} bytes, found {size}", default, found, null);
+            return Describe(offset, $"the block of entries {header.First} to {header.EndEntry - 1} differs from the index", header, bytes);
         }
 
-        if (!BlockHeader.TryRead(found.Span, log, expected.LogicalOffset, out var header))
+        if (DecodedBlock.TryDecode(header, bytes[BlockHeader.Bytes..size]) is not { } block)
         {
-            return Describe(number, $"expected a valid header, found {Math.Min(found.Length, BlockHeader.Bytes)} invalid bytes",
-                default, found, null);
+            return Describe(offset, $"the payload is corrupt (expected checksum {header.PayloadCrc:x8})", header, bytes);
         }
 
-        if (header.Segment != index.Segment
-            || (header.FirstEntry, header.EndEntry, header.PayloadCrc) != (expected.FirstEntry, expected.EndEntry, expected.PayloadCrc))
-        {
-            return Describe(number, $"expected entries {expected.FirstEntry} to {expected.EndEntry - 1} with checksum "
-                + $"{expected.PayloadCrc:x8}, found {header.First} to {header.EndEntry - 1} with "
-                + $"{header.PayloadCrc:x8}", header, found, null);
-        }
-
-        if (!request.ReadPayloads)
-        {
-            return Describe(number, null, header, found, null);
-        }
-
-        var block = SealedSegmentReader.TryDecode(index, log, number, found, firstBlock: number);
-        return Describe(number, block is null ? $"the payload is corrupt (expected checksum {header.PayloadCrc:x8})" : null,
-            header, found, block);
+        var entries = Enumerable.Range(0, request.ReadPayloads ? header.EntryCount : 0).Select(i => block[i]);
+        return Describe(offset, problem: null, header, bytes) with { Entries = [.. entries] };
     }
 
-    private BlockInspection Describe(int number, string? problem, BlockHeader header, ReadOnlyMemory<byte> bytes, DecodedBlock? block)
+    /// <summary>Returns the offset of the next valid header, or the end of the part.</summary>
+    private int FindHeader(ReadOnlySpan<byte> part, int from, long start)
     {
-        var expected = index.Blocks[number];
-        return new BlockInspection(
-            log, index.Segment, number, expected.Offset, problem is null ? BlockVerdict.Intact : BlockVerdict.Damaged, problem,
-            IsFooter: false, header.PayloadBytes, First: new LogPosition(index.Segment, expected.FirstEntry),
-            EntryCount: problem is null ? header.EntryCount : 0,
-            header.Epoch, header.Confirmed, Header: bytes[..Math.Min(bytes.Length, BlockHeader.Bytes)],
-            block is null ? [] : [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])]) { Key = KeyOf(expected) };
+        while (from < part.Length && !BlockHeader.TryRead(part[from..], log, start + from, out _))
+        {
+            from++;
+        }
+
+        return from;
     }
 
-    private string KeyOf(SealedBlock block) => LogObjectKeys.SealedPart(log, index.Segment, copyName, block.Part);
+    private BlockInspection Describe(int offset, string? problem, BlockHeader header, ReadOnlyMemory<byte> bytes) => new(
+        log, segment, _number++, offset, problem is null ? BlockVerdict.Intact : BlockVerdict.Damaged, problem,
+        IsFooter: header.Type == BlockType.Footer, header.PayloadBytes,
+        First: header == default ? new LogPosition(segment, _nextEntry) : header.First, EntryCount: problem is null ? header.EntryCount : 0,
+        header.Epoch, header.Confirmed, Header: bytes[..Math.Min(bytes.Length, BlockHeader.Bytes)], Entries: []);
 }

@@ -63,8 +63,25 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         }, ct);
 
     /// <inheritdoc/>
-    public ValueTask<ReplicaBytes> ReadAsync(ReplicaId replica, long offset, int bytesMax, CancellationToken ct) =>
-        WithReplicaAsync(replica, r => r.ReadAsync(offset, bytesMax, ct), ct);
+    public async ValueTask<ReplicaBytes> ReadAsync(ReplicaId replica, long offset, int bytesMax, CancellationToken ct)
+    {
+        try
+        {
+            await FindRejection(replica);
+            return await WithReplicaAsync(replica, r => r.ReadAsync(offset, bytesMax, ct), ct);
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
+        {
+            // The blocks around the damage may be intact only here (D9). The error remains at the end, which is unknown (W5).
+            var stored = await TranslateErrorsAsync($"log segment {replica}", () => ReadFileAsync(replica, offset, bytesMax, ct));
+            if (stored.Bytes.IsEmpty)
+            {
+                throw;
+            }
+
+            return stored;
+        }
+    }
 
     /// <inheritdoc/>
     public ValueTask<ReplicaEnd> LocateAsync(ReplicaId replica, long entry, CancellationToken ct) =>
@@ -176,6 +193,28 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         await disk.FlushDirectoryAsync(folder, CancellationToken.None);
         return true;
     });
+
+    /// <summary>Returns the recovery that has found a replica corrupt, so that not every read repeats it.</summary>
+    private Task FindRejection(ReplicaId id)
+    {
+        lock (_lock)
+        {
+            var recovery = _replicas.GetValueOrDefault(id);
+            return recovery?.Exception?.InnerException is MiniMilvusException { Kind: ErrorKind.Corrupted } ? recovery : Task.CompletedTask;
+        }
+    }
+
+    private async ValueTask<ReplicaBytes> ReadFileAsync(ReplicaId id, long offset, int bytesMax, CancellationToken ct)
+    {
+        if (!await disk.ExistsAsync(ReplicaPaths.Segment(id), ct))
+        {
+            return default;
+        }
+
+        await using var file = await disk.OpenAsync(ReplicaPaths.Segment(id), DiskOpenMode.Read, ct);
+        var bytes = new byte[Math.Clamp(file.Length - offset, 0, bytesMax)];
+        return new(bytes.AsMemory(0, await file.ReadAtAsync(offset, bytes, ct)), file.Length);
+    }
 
     private void ThrowIfFull()
     {

@@ -63,7 +63,7 @@ public interface ILogStore
     /// </summary>
     ValueTask FinishAsync(ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> footer, CancellationToken ct);
 
-    /// <summary>Reads durable bytes, starting at an offset.</summary>
+    /// <summary>Reads durable bytes, starting at an offset. A corrupt replica returns its bytes too, but throws at their end.</summary>
     ValueTask<ReplicaBytes> ReadAsync(ReplicaId replica, long offset, int bytesMax, CancellationToken ct);
 
     /// <summary>

@@ -28,6 +28,8 @@ internal static class ReplicaRecovery
             return default;
         }
 
+        await RestoreHeaderAsync(disk, replica, ct);
+
         // A placeholder record: recovery uses only its segment number.
         var record = new LogSegmentRecord(replica.Segment, LogSegmentState.Active, LastEntry: -1, Epoch: 0, WriterId: "");
         var entries = await LocalRecovery.RecoverAsync(disk, replica.Log, record, LogPosition.Beginning, options, ct, isReplica: true);
@@ -59,5 +61,20 @@ internal static class ReplicaRecovery
         }
 
         return new(new ReplicaEnd(entries, end), isFinished, index);
+    }
+
+    /// <summary>The first block has all that the file header holds, so damage to the header need not cost the replica (D9).</summary>
+    private static async ValueTask RestoreHeaderAsync(IDisk disk, ReplicaId replica, CancellationToken ct)
+    {
+        await using var file = await disk.OpenAsync(ReplicaPaths.Segment(replica), DiskOpenMode.ReadWrite, ct);
+        var bytes = new byte[SegmentHeader.Bytes + BlockHeader.Bytes];
+        if (await file.ReadAtAsync(0, bytes, ct) == bytes.Length
+            && !SegmentHeader.Verifies(bytes, replica.Log, replica.Segment) && SegmentHeader.LaterVersion(bytes, replica.Log) is null
+            && BlockHeader.TryRead(bytes.AsSpan(SegmentHeader.Bytes), replica.Log, SegmentHeader.Bytes, out var first)
+            && first.Segment == replica.Segment)
+        {
+            await file.WriteAtAsync(0, SegmentHeader.Encode(replica.Log, replica.Segment, first.Epoch), ct);
+            await file.FlushAsync(ct);
+        }
     }
 }

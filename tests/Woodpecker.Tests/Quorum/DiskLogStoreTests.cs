@@ -232,7 +232,7 @@ public sealed class DiskLogStoreTests
     public async Task Damaged_replica_is_deleted_when_nobody_needs_it()
     {
         var store = await StartDamagedAsync();
-        await Expect.KindAsync(ErrorKind.Corrupted, () => store.ReadAsync(s_id, 0, 1, default).AsTask());
+        await Expect.KindAsync(ErrorKind.Corrupted, () => store.LocateAsync(s_id, 0, default).AsTask());
         await store.RemoveAsync(s_id, default);
         Assert.Empty(await store.ListAsync(default));
         await Expect.KindAsync(ErrorKind.Fenced, () => store.CreateAsync(s_id, 9, default).AsTask());
@@ -243,6 +243,29 @@ public sealed class DiskLogStoreTests
     {
         var store = await StartDamagedAsync();
         await Expect.KindAsync(ErrorKind.Corrupted, () => store.FenceAsync(s_id, 2, default).AsTask()); // W5: it counts as silent
+    }
+
+    [Fact]
+    public async Task Damaged_replica_returns_its_intact_blocks_but_never_an_end() // D9, W5
+    {
+        var store = await StartDamagedAsync();
+        var offset = SegmentHeader.Bytes + Block(0, 0).Length;
+        var second = Block(offset, 1, confirmed: new LogPosition(0, 1));
+        var read = await store.ReadAsync(s_id, offset, second.Length, default);
+        Assert.Equal(second, read.Bytes.ToArray());
+        await Expect.KindAsync(ErrorKind.Corrupted, () => store.ReadAsync(s_id, read.End, 1, default).AsTask());
+    }
+
+    [Fact]
+    public async Task Damaged_file_header_is_restored_from_the_first_block() // D9
+    {
+        var store = new DiskLogStore(_disk.Mount(), TestLog.Small, TimeProvider.System);
+        await store.CreateAsync(s_id, 1, default);
+        await AppendAsync(store, 1, SegmentHeader.Bytes, 0);
+        _disk.Kill();
+        _disk.Damage("logs/log/00000000.wal", 9, 1);
+        store = new DiskLogStore(_disk.Mount(), TestLog.Small, TimeProvider.System);
+        Assert.Equal(1, (await store.FenceAsync(s_id, 2, default)).Entries);
     }
 
     /// <summary>Runs what has waited inside of the call that ends the wait.</summary>
