@@ -2,6 +2,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Coordinator.Tests;
 
@@ -71,6 +72,19 @@ public sealed class ReturningNodeTests
             async () => await role.ResumeAsync(new NodeSession(node, NodeSession.QueryNode, "a"), world.Stop));
         Assert.Equal(ErrorKind.Fenced, error.Kind);
         Assert.Equal([newer], (await SnapshotAsync(world)).Sessions.Keys);
+    }
+
+    [Fact]
+    public async Task Node_from_before_a_repair_loses_its_session_and_cannot_resume_it() // D11
+    {
+        using var world = new World();
+        var node = await (await world.StartAsync()).RegisterAsync(NodeSession.QueryNode, "a", world.Stop);
+        await world.Meta.TransactAsync([], [new MetaOperation.Put(CatalogKeys.FirstNode, CatalogCodec.Encode(node + 1))], default);
+        var role = await world.StartAsync();
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(
+            async () => await role.ResumeAsync(new NodeSession(node, NodeSession.QueryNode, "a"), world.Stop));
+        Assert.Equal(ErrorKind.NotFound, error.Kind);
+        Assert.Empty((await SnapshotAsync(world)).Sessions);
     }
 
     /// <summary>Nobody connects to a data node, so on each machine it may listen on loopback, and at the same port.</summary>

@@ -113,6 +113,7 @@ public sealed class RecoveryCheckpointTests : IAsyncLifetime
     [InlineData("later version")]
     [InlineData("other log")]
     [InlineData("ahead of the log")]
+    [InlineData("older than a repair")]
     [InlineData("truncated")]
     public async Task Unusable_checkpoint_causes_a_full_replay(string fault)
     {
@@ -141,6 +142,9 @@ public sealed class RecoveryCheckpointTests : IAsyncLifetime
                 break;
             case "ahead of the log":
                 World.Log.CutTo((int)checkpoint.Position.Entry);
+                break;
+            case "older than a repair": // D11
+                World.Checkpoints = new RecoveryStore(_objects, _time, NullLogger.Instance) { RepairTermOf = _ => new Term(2) };
                 break;
             default:
                 await World.Log.TruncateAsync("", checkpoint.Position.Next, default);

@@ -38,6 +38,8 @@ internal static class Scenarios
         ["damage"] = new(DamageRun.Run, From(6, DamageRun.Reported)),
         ["rot"] = new(RotRun.Run, RotRun.Required),
         ["rot-files"] = new(RotRun.RunOnEachFile, RotRun.RequiredOnEachFile),
+        ["log-rot"] = new(LogRotRun.Run, LogRotRun.Required),
+        ["survivors"] = new(SurvivorRun.Run, SurvivorRun.Required),
         ["memory"] = new(MemoryRun.Run, _ => [Happened.ColdRead, Happened.Compacted]),
         ["consistency"] = new(ConsistencyRun.Run),
         ["iterators"] = new(IteratorRun.Run, From(4, IteratorRun.LeftSnapshot, IteratorRun.IndexReplaced, Happened.SegmentEvicted)),
@@ -46,7 +48,7 @@ internal static class Scenarios
     };
 
     /// <summary>The scenarios that take turns in <c>fresh</c>.</summary>
-    public static readonly string[] Fresh = ["range", "backups", "moves", "range", "rot", "keys", "rot-files"];
+    public static readonly string[] Fresh = ["range", "backups", "moves", "range", "rot", "keys", "rot-files", "log-rot", "survivors"];
 
     private static Func<int, IReadOnlyList<string>> From(int seedsMin, params string[] events) => seeds => seeds < seedsMin ? [] : events;
 

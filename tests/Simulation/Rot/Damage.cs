@@ -18,7 +18,12 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
 {
     public const string LostStore = "a lost log store", OldMetadata = "old metadata";
 
+    public const string LostLogIndex = "a lost index or footer of a log";
+
     public string? Log { get; init; }
+
+    /// <summary>Whether it is in a log segment that has entries above the truncation point.</summary>
+    public bool IsInRetainedLog { get; init; }
 
     public CollectionId? Collection { get; init; }
 
@@ -126,15 +131,19 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
             {
                 var isReplicated = file.First() != file.Key;
                 var where = file.Key.Count(c => c == '/') == 4 ? "a sealed copy" : "a log";
-                var whole = new Damage("", "", []) { Log = log };
+                var whole = new Damage("", "", []) { Log = log, IsInRetainedLog = isOpen || record?.End > truncated };
+                var derived = whole with { IsDerived = true };
                 if (blocks[file.Key] is [] || file.Key.EndsWith(".wal", StringComparison.Ordinal))
                 {
-                    AddEach($"the header or index of {where}", whole, 0, null, (damage, paths) => Flip(damage, paths, 0, 64));
+                    var size = file.Key.EndsWith(".wal", StringComparison.Ordinal) ? 64 : int.MaxValue;
+                    AddEach($"the header or index of {where}", derived, 0, null, (damage, paths) => Flip(damage, paths, 0, size));
                 }
 
                 var first = blocks[file.Key].FirstOrDefault();
                 var isTail = isOpen && first is { IsFooter: false } && (first.First >= confirmed || first.Offset > 0);
-                AddEach($"a lost file of {where}", whole, 0, isTail ? first : null, Lose);
+                var hasEntries = first is { IsFooter: false } || file.Key.EndsWith(".wal", StringComparison.Ordinal);
+                var loss = hasEntries ? $"a lost file of {where}" : LostLogIndex;
+                AddEach(loss, hasEntries ? whole : derived, 0, isTail ? first : null, Lose);
                 foreach (var block in blocks[file.Key])
                 {
                     var isLast = isOpen && !block.IsFooter && block.First >= confirmed;
@@ -149,10 +158,12 @@ internal sealed record Damage(string Kind, string Place, List<(string Path, byte
                     };
                     var (end, tail) = (block.Offset + BlockHeader.Bytes + block.PayloadBytes, isLast ? block : null);
                     var start = skipsHeader ? block.Offset + BlockHeader.Bytes : block.Offset;
-                    AddEach(kind, whole, end, tail, (damage, paths) => Flip(damage, paths, start, end));
+                    AddEach(kind, block.IsFooter ? derived : whole, end, tail, (damage, paths) => Flip(damage, paths, start, end));
                     if (skipsHeader)
                     {
-                        AddEach($"the header of {kind}", whole, end, tail, (damage, paths) => Flip(damage, paths, block.Offset, start));
+                        // Restarted log stores cannot vouch for the end of a damaged open segment, so its repair names a possible loss.
+                        var header = isReplicated && isOpen ? whole : derived;
+                        AddEach($"the header of {kind}", header, end, tail, (damage, paths) => Flip(damage, paths, block.Offset, start));
                     }
                 }
 

@@ -14,7 +14,8 @@ internal sealed class FileKinds(StorageImage image)
     public const string VectorIndex = "a vector index", Postings = "a file of postings", ColdIndex = "a cold index";
     public const string BlockTable = "a block table", GrowingGraph = "a growing graph", Unused = "a file that is no longer used";
     public const string RecoveryCheckpoint = "a recovery checkpoint", Receipts = "a file of receipts", Lease = "a lease";
-    public const string Metadata = "a metadata file", Mark = "a mark of the metadata", LogFile = "an auxiliary file of a log";
+    public const string Metadata = "a metadata file", Mark = "a mark of the metadata", LogFence = "a fence of a log";
+    public const string LogStoreFile = "an auxiliary file of a log store";
 
     public const string ColumnHeader = "the header of a column", LocalFooter = "the footer of a local object";
     public const string EmbeddedManifest = "the manifest in a small segment", EmbeddedOutput = "a function output in a small segment";
@@ -34,7 +35,7 @@ internal sealed class FileKinds(StorageImage image)
     ];
 
     public static bool IsDerived(string kind) => IsIndex(kind) || kind is Manifest or FunctionOutput or GrowingGraph or Unused
-        or RecoveryCheckpoint or ColumnHeader or LocalFooter or EmbeddedManifest or EmbeddedOutput;
+        or RecoveryCheckpoint or LogFence or ColumnHeader or LocalFooter or EmbeddedManifest or EmbeddedOutput;
 
     public static bool IsIndex(string kind) => kind is VectorIndex or Postings or ColdIndex or BlockTable or IndexBlock;
 
@@ -56,7 +57,8 @@ internal sealed class FileKinds(StorageImage image)
             "receipts" => Receipts,
             "lease" or "catalog-leases" => Lease,
             "segments" or "deletes" => KindOfCollectionFile(path),
-            _ when root == "logs" || root.StartsWith("logstore", StringComparison.Ordinal) => LogFile,
+            _ when root == "logs" || key.EndsWith(".fence", StringComparison.Ordinal) => LogFence,
+            _ when root.StartsWith("logstore", StringComparison.Ordinal) => LogStoreFile,
             _ => null,
         };
         return kind ?? throw new InvalidDataException($"no damage covers the file '{path}'; add its kind to {nameof(FileKinds)}");

@@ -31,7 +31,8 @@ internal sealed class RotRun(int seed)
     private readonly List<SeedReport> _reports = [];
     private StorageImage? _earlier, _final;
 
-    private bool DamagesEachFile { get; init; }
+    /// <summary>Chooses the damage instead of the random draw.</summary>
+    public Func<StorageImage, Random, IEnumerable<Damage>>? Choose { get; init; }
 
     public static IReadOnlyList<string> Required(int seeds) =>
     [
@@ -51,26 +52,29 @@ internal sealed class RotRun(int seed)
     public static SeedReport Run(int seed) => new RotRun(seed).Run();
 
     /// <summary>Damages each kind of file in turn, except for the segments of the logs.</summary>
-    public static SeedReport RunOnEachFile(int seed) => new RotRun(seed) { DamagesEachFile = true }.Run();
+    public static SeedReport RunOnEachFile(int seed) => new RotRun(seed) { Choose = ChooseEachFile }.Run();
 
     public static IReadOnlyList<string> RequiredOnEachFile(int seeds) => seeds < 8 ? [] : [.. FileKinds.Common.Select(NameOf)];
 
-    private static string NameOf(string kind) => $"damaged: {kind}";
+    public static string NameOf(string kind) => $"damaged: {kind}";
+
+    private static IEnumerable<Damage> ChooseEachFile(StorageImage image, Random random) =>
+        Damage.FindInFiles(image, random).Select(kind => kind.ElementAt(random.Next(kind.Count()))());
 
     /// <summary>Favors the kinds that each stand for one rule of the commands, so that few seeds cover them.</summary>
     private static int WeightOf(string kind) => kind is "a block of a log" or "a truncated block of a log" or FileKinds.Column
-        or "a block of a log, on one replica" or Damage.OldMetadata ? 5 : 1;
+        or "a block of a log, on one replica" or "a last block" or Damage.OldMetadata ? 5 : 1;
 
-    private SeedReport Run()
+    public SeedReport Run()
     {
         var (history, options) = (new RowHistory(), ChooseOptions());
         var world = new SimWorld(seed, options with { Seams = history });
         _reports.Add(world.Play(() => FillAsync(world, new(world, history)), isSupervised: false));
-        if (!world.Violations.Any && DamagesEachFile)
+        if (!world.Violations.Any && Choose is not null)
         {
-            foreach (var kind in Damage.FindInFiles(_final!, _random))
+            foreach (var damage in Choose(_final!, _random))
             {
-                Try(new(_final!, history, options), Pick([.. kind])());
+                Try(new(_final!, history, options), damage);
             }
         }
         else if (!world.Violations.Any)
@@ -117,7 +121,7 @@ internal sealed class RotRun(int seed)
     }
 
     /// <summary>With the usual settings, the log would be truncated too soon to hold much that a server needs.</summary>
-    private SimOptions ChooseOptions()
+    public SimOptions ChooseOptions()
     {
         var options = SimOptions.Of(seed);
         options = options with

@@ -23,41 +23,45 @@ internal sealed class RotServer(SimWorld world, RowHistory history)
     private readonly SimClient _client = new(world, new Random(world.Seed), "client");
     private readonly Random _random = new(world.Seed + 1);
     private readonly List<SimNode> _stores = world.NodesOf(Roles.LogStore);
-    private readonly List<SimNode> _nodes = [.. world.Nodes.Where(node => node.Role != Roles.LogStore).DistinctBy(node => node.Role)];
 
     /// <summary>Why the latest call failed.</summary>
     public string Failure { get; private set; } = "";
 
-    private bool IsDown => world.Front.Host is null || _nodes.Exists(node => node.Process.IsDead);
+    /// <summary>A process that the story starts and stops itself.</summary>
+    public SimNode? Unmanaged { get; set; }
+
+    private List<SimNode> Nodes => [.. world.Nodes.Where(n => n.Role != Roles.LogStore).DistinctBy(n => n.Role).Where(n => n != Unmanaged)];
+
+    private bool IsDown => world.Front.Host is null || Nodes.Exists(node => node.Process.IsDead);
 
     /// <summary>They need a coordinator to start.</summary>
     public async Task StartLogStoresAsync()
     {
         if (_stores.Count > 0)
         {
-            _stores.Append(_nodes[0]).ToList().ForEach(node => node.Start());
+            _stores.Append(Nodes[0]).ToList().ForEach(node => node.Start());
             await WaitAsync(() => _stores.TrueForAll(store => store.Host is not null || store.Process.IsDead));
             await world.DelayAsync(TimeSpan.FromSeconds(0.5));
-            await _nodes[0].StopAsync();
+            await Nodes[0].StopAsync();
         }
     }
 
     public async Task StartAsync()
     {
         Failure = "the server does not start";
-        _nodes.ForEach(node => node.Start());
-        await WaitAsync(() => _nodes.TrueForAll(node => node.Host is not null) || _nodes.Exists(node => node.Process.IsDead));
+        Nodes.ForEach(node => node.Start());
+        await WaitAsync(() => Nodes.TrueForAll(node => node.Host is not null) || Nodes.Exists(node => node.Process.IsDead));
     }
 
     public async Task StopAsync(bool kills)
     {
         world.Log.Add(kills ? "KILL by the story" : "graceful stop");
-        foreach (var node in kills ? [] : _nodes.AsEnumerable().Reverse())
+        foreach (var node in kills ? [] : Nodes.AsEnumerable().Reverse())
         {
             await node.StopAsync();
         }
 
-        _nodes.ForEach(node => node.Kill());
+        Nodes.ForEach(node => node.Kill());
         await world.DelayAsync(TimeSpan.FromSeconds(world.Options.IsCluster ? 5 : 1)); // Requests land, and the lease in etcd expires.
     }
 
