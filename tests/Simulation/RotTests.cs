@@ -27,7 +27,7 @@ public sealed class RotTests(ITestOutputHelper output)
 
     /// <summary>A damaged index or block header once cost the rows behind it.</summary>
     [ConditionalFact<KnownThreadPool>]
-    public void Damaged_index_or_header_in_a_bucket_costs_no_row() => WorldProcess.Run(output, "log-rot", "2", "1");
+    public void Damaged_index_or_header_in_a_bucket_costs_no_row() => WorldProcess.Run(output, "log-rot", "6", "1");
 
     [ConditionalFact<KnownThreadPool>]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
