@@ -337,7 +337,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
 
     public Task TruncateAsync(LogPosition until) => _log.TruncateAsync(PChannel.Name, until, Never).AsTask();
 
-    /// <summary>Flips a bit of the block that holds an entry, or the same bit back; the log must lie in a folder.</summary>
+    /// <summary>Flips a bit in two bytes of an entry's block, which no scan can restore, or flips them back. Needs a folder.</summary>
     public async Task HurtAsync(LogPosition entry, int at = 80)
     {
         if (!_hurt.Remove((entry, at), out var offset))
@@ -348,18 +348,20 @@ internal sealed class LoggedWorld : IAsyncDisposable
         using var file = File.OpenHandle(
             Directory.EnumerateFiles(_folder.Path, $"{entry.Segment:D8}.wal", SearchOption.AllDirectories).Single(),
             FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
-        var one = new byte[1];
-        RandomAccess.Read(file, one, offset);
-        one[0] ^= 1;
-        RandomAccess.Write(file, one, offset);
+        var two = new byte[2];
+        RandomAccess.Read(file, two, offset);
+        two[0] ^= 1;
+        two[1] ^= 1;
+        RandomAccess.Write(file, two, offset);
     }
 
     /// <summary>Damages the block that holds an entry. In a bucket, turn off log compaction, which could copy the block first.</summary>
     public async Task FlipAsync(LogPosition entry, bool inHeader)
     {
         var (at, key) = (inHeader ? 20 : 80, (await BlockOfAsync(entry)).Key);
-        var bytes = key is null ? new byte[at + 1] : (await _bucket.GetAsync(key, Never)).ToArray();
+        var bytes = key is null ? new byte[at + 2] : (await _bucket.GetAsync(key, Never)).ToArray();
         bytes[at] ^= 1;
+        bytes[at + 1] ^= 1;
         await (key is null ? HurtAsync(entry, at) : _bucket.PutAsync(key, new(bytes), PutCondition.Always, Never).AsTask());
     }
 

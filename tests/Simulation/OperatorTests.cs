@@ -24,6 +24,10 @@ public sealed class OperatorTests(ITestOutputHelper output)
     [ConditionalFact<KnownThreadPool>]
     public void Node_that_outlives_a_log_repair_loses_no_row() => WorldProcess.Run(output, "survivors", "1", "3");
 
+    /// <summary>A new data node once read the discarded entries from the tail buffer of the old streaming node, and flushed them.</summary>
+    [ConditionalFact<KnownThreadPool>]
+    public void Node_that_outlives_a_log_repair_revives_no_row() => WorldProcess.Run(output, "survivors", "21", "1");
+
     [ConditionalFact<KnownThreadPool>]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Node_that_outlives_any_repair_or_move_is_harmless() =>

@@ -65,8 +65,9 @@ internal sealed class AssignmentResolver(
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         while (true)
         {
+            // An owner from before a repair may still serve the discarded entries from its tail buffer (D11).
             var snapshot = catalog.Current;
-            if (snapshot.AssignmentOf(channel) is { } assignment && assignment.Term > above)
+            if (snapshot.AssignmentOf(channel) is { } assignment && assignment.Term > above && assignment.NodeId >= snapshot.FirstNode)
             {
                 return assignment;
             }

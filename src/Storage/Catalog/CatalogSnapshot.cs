@@ -51,6 +51,9 @@ public sealed record CatalogSnapshot
     /// <summary>The newest term of each pchannel's data node.</summary>
     public ImmutableDictionary<PChannel, Term> DataTerms { get; private init; } = ImmutableDictionary<PChannel, Term>.Empty;
 
+    /// <summary>Nodes with lower ids were deposed by a repair or a move (D11).</summary>
+    public long FirstNode { get; private init; }
+
     /// <summary>The term in which a repair or a move last took each pchannel over. Such a record is never deleted.</summary>
     public ImmutableDictionary<PChannel, Term> CommandTerms { get; private init; } = ImmutableDictionary<PChannel, Term>.Empty;
 
@@ -301,6 +304,8 @@ public sealed record CatalogSnapshot
             case CatalogKeyKind.Term when CatalogKeys.PartAt(key, 1) == "command":
                 var channel = new PChannel(CatalogKeys.LastPart(key));
                 return this with { CommandTerms = CommandTerms.SetItem(channel, new Term(CatalogCodec.Number(entry))) };
+            case CatalogKeyKind.Other when key == CatalogKeys.FirstNode:
+                return this with { FirstNode = CatalogCodec.Number(entry) };
             case CatalogKeyKind.Other when key == CatalogKeys.RevisionOffset:
                 return this with { RevisionOffset = CatalogCodec.Number(entry) };
             case CatalogKeyKind.Timeline when entry.ModRevision > TimelineRevision && CatalogCodec.Number(entry) > 0:
