@@ -55,13 +55,19 @@ internal sealed class ImportRunner(
 
             // Somebody else's sign of life is looked for now and then; else only changes matter.
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            List<Task> awaited = [view.ChangedAsync(snapshot.Revision, waiting.Token).AsTask(), .. _running.Values];
+            var changed = view.ChangedAsync(snapshot.Revision, waiting.Token).AsTask();
+            List<Task> awaited = [changed, .. _running.Values];
             if (open.Count > 0)
             {
                 awaited.Add(Task.Delay(options.ImportReportInterval, time, waiting.Token));
             }
 
             await Task.WhenAny(awaited);
+            if (changed.IsFaulted)
+            {
+                await changed; // A failed view ends every wait at once, so this loop would spin.
+            }
+
             waiting.Cancel();
         }
     }
