@@ -31,18 +31,13 @@ internal sealed record RepairPlanVerb(Func<RepairSource, Task<List<RepairStep>>>
 
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(ct);
         await using var owned = new OwnedResources();
-        var takesOver = given > Consent.None && !RunsBesideServer;
-        List<RepairStep> steps = [];
-        if (!takesOver || AcceptsOldMetadata)
-        {
-            // A takeover writes, so old metadata must first prove acceptable (D2).
-            steps = await Plan(await deployment.ReadForRepairAsync(ct));
-            takesOver &= IsAccepted(steps, given);
-        }
 
-        var takeover = takesOver ? await MetadataStores.TakeOverAsync(command, owned, ending.Cancel, ct) : null;
-        if (takeover is not null)
+        // A takeover writes, so it needs a plan that is accepted. That also keeps it off old metadata that cannot be used (D2).
+        var steps = await Plan(await deployment.ReadForRepairAsync(ct));
+        Takeover? takeover = null;
+        if (IsAccepted(steps, given) && !RunsBesideServer)
         {
+            takeover = await MetadataStores.TakeOverAsync(command, owned, ending.Cancel, ct);
             if (AcceptsOldMetadata)
             {
                 await takeover.FenceLogsAsync(name: null, ending.Token); // This plan adopts log segments.

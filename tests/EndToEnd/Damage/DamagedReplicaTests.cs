@@ -47,7 +47,7 @@ public sealed class DamagedReplicaTests
                 await failing.WaitForLogAsync("cannot open in term");
             }
 
-            Assert.Contains("rejects its replica", await RepairAsync(), StringComparison.Ordinal);
+            Assert.Contains("is corrupt at offset", await RepairAsync(), StringComparison.Ordinal);
             Assert.Contains("nothing to repair", await RepairAsync(), StringComparison.Ordinal);
             running.Add(await ServerProcess.StartAsync(Command(folder.Data, settings)));
             await InsertAsync(rows, "new-key");
