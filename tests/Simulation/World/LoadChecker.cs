@@ -14,11 +14,19 @@ internal sealed class LoadChecker(SimWorld world)
     /// <summary>The collections that each node has reported as loaded, with their catalog records at that time.</summary>
     private readonly Dictionary<QueryNodeRole, Dictionary<CollectionId, object?[]>> _loaded = [];
 
+    /// <summary>The nodes whose process is exiting after a failure. Their host reports that only a few steps later.</summary>
+    private readonly HashSet<QueryNodeRole> _failed = [];
+
     /// <summary>Checks the running process at each step in the life of a shard. Only a failure may make it load again.</summary>
     public void OnLogged(string? name)
     {
+        if (name == "RoleFailed" && world.Running?.Host?.QueryNode?.Role is { } failed)
+        {
+            _failed.Add(failed);
+        }
+
         if (name is not ("TargetLoaded" or "CaughtUp" or "ShardStopped" or "ShardFailed")
-            || world.Running is not { Host.QueryNode.Role: { } role } node)
+            || world.Running is not { Host.QueryNode.Role: { } role } node || _failed.Contains(role))
         {
             return;
         }
