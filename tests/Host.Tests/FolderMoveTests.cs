@@ -158,7 +158,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
         {
             "object" => _objects.PutAsync("photos/cat", default, PutCondition.Always, default).AsTask(),
             "deployment" => ServeAsync(Remote, _ => Task.CompletedTask),
-            "damaged file" or "damaged log" => File.WriteAllBytesAsync(file, [.. bytes[..70], (byte)~bytes[70], .. bytes[71..]]),
+            "damaged file" or "damaged log" => File.WriteAllBytesAsync(file, [.. bytes[..130], (byte)~bytes[130], .. bytes[131..]]),
             "missing file" => Task.Run(() => File.Delete(file)),
             _ => Task.CompletedTask,
         });
