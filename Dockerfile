@@ -1,6 +1,6 @@
 # syntax=docker/dockerfile:1
 # One image for every role. By default one process runs them all, with the log, the metadata and the segments in /data.
-FROM mcr.microsoft.com/dotnet/sdk:10.0-aot AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0-aot AS build
 WORKDIR /source
 COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols*.txt .editorconfig ./
 COPY LICENSE THIRD-PARTY-NOTICES.md ./
@@ -10,7 +10,7 @@ ARG BUILD=Composite
 RUN case "$BUILD" in Composite | Native) ;; *) echo "BUILD: expected Composite or Native, found '$BUILD'" >&2; exit 2 ;; esac
 RUN dotnet publish src/Host -c Release -o /app -p:$BUILD=true
 
-FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
+FROM mcr.microsoft.com/dotnet/runtime-deps:11.0
 # Testcontainers and Milvus's own compose files use curl as the health check.
 RUN apt-get update && apt-get install -y --no-install-recommends curl && rm -rf /var/lib/apt/lists/*
 WORKDIR /app

@@ -218,7 +218,7 @@ run_job() { # a suite, a slice or dotnet-test
     Arm) $run env -u MINIMILVUS_LONG tests/Arm/run.sh $prebuilt $([ "$arm" = ci ] && echo KernelTests QuantizedKernelTests) ;;
     Mutations) $run env -u MINIMILVUS_LONG tests/Mutations/run.sh $prebuilt $([ "$mutations" = ci ] && echo --ci) ;;
     Spec) $run spec/check.sh ;;
-    *) $run dotnet test "tests/$project/bin/Release/net10.0/MiniMilvus.$project.dll" -s "$settings" \
+    *) $run dotnet test "tests/$project/bin/Release/net11.0/MiniMilvus.$project.dll" -s "$settings" \
       ${filter:+--filter "$filter"} "${reports[@]}" ;;
   esac > "$folder.out" 2>&1
 }
@@ -244,11 +244,11 @@ collect() { # Reports finished jobs until at most $1 are running, or at most $2 
 }
 start() { run_job "$1" 2> "$results/cpu/${1/:/-}.time" & running+=" $!:$SECONDS:$1"; }
 
-have_sdk() { dotnet --list-sdks 2> /dev/null | grep '^10\.' > /dev/null; }
+have_sdk() { dotnet --list-sdks 2> /dev/null | grep '^11\.' > /dev/null; }
 find_sdk() {
   have_sdk || export DOTNET_ROOT="$HOME/.dotnet" PATH="$HOME/.dotnet:$PATH"
   have_sdk || { [ -n "$install" ] && .ci/install sdk && hash -r && have_sdk; } ||
-    { fail "the .NET SDK 10 is missing: run ./test.sh --install, or see https://dotnet.microsoft.com/download/dotnet/10.0"; finish; }
+    { fail "the .NET SDK 11 is missing: run ./test.sh --install, or see https://dotnet.microsoft.com/download/dotnet/11.0"; finish; }
 }
 
 begin_stage "Set up"

@@ -16,10 +16,10 @@ jobs:
           fetch-depth: 0 # The rolling upgrade builds the previous release.
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2 # for MinIO
       # As root: tests of full and failing disks mount their own.
       - run: sudo -E env "PATH=$PATH" .ci/run
@@ -38,7 +38,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet run -c Release --project samples/Rag -- --no-page --ask "What is a timetick?"
       - run: dotnet test
       - run: dotnet run -c Release --project samples/Freshness -- --quick

@@ -33,10 +33,10 @@ jobs:
           fetch-depth: 0 # The rolling upgrades build earlier releases.
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2 # for MinIO, Helm and Kubernetes
       # As root: tests of full and failing disks mount their own.
       - run: sudo -E env "PATH=$PATH" ./test.sh --require-all --install ${{ matrix.arguments }}

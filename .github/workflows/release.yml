@@ -28,7 +28,7 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(./release.sh version)"
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: ./release.sh ${{ matrix.step }}
       - uses: actions/upload-artifact@v4
         with:

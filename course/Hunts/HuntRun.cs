@@ -70,7 +70,7 @@ internal sealed class HuntRun(string root, string folder, TextWriter output)
     private (int Code, string Text) Transcript(string project, string script) =>
         Dotnet(s_runTimeout, "", Assembly(project), "transcript", script);
 
-    private static string Assembly(string project) => $"{project}/bin/Debug/net10.0/MiniMilvus.Simulation.dll";
+    private static string Assembly(string project) => $"{project}/bin/Debug/net11.0/MiniMilvus.Simulation.dll";
 
     private (int Code, string Text) Dotnet(TimeSpan timeout, string input, params string[] arguments)
     {

@@ -46,7 +46,7 @@ internal sealed class StudentCopy(Workspace workspace)
         workspace.Write("copy/README.md", """
             # The MiniMilvus course: student copy
 
-            Start with [the course](course/README.md). You need only the .NET 10 SDK. From this folder, run:
+            Start with [the course](course/README.md). You need only the .NET 11 SDK. From this folder, run:
 
             ```
             dotnet run -c Release --project course -- check 1

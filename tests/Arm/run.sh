@@ -15,7 +15,7 @@ if [ "${1:-}" = --prebuilt ]; then dependencies=--no-dependencies; shift; fi
 dotnet build Arm.csproj -c Release -m:1 $dependencies -p:Arm=true -p:RunAnalyzers=false --nologo -v quiet
 # Code that .NET writes through a second view of its memory is not seen by the emulator, which goes on with the old.
 export QEMU_LD_PREFIX=$libraries DOTNET_EnableWriteXorExecute=0
-program=bin/Release/net10.0/linux-arm64/MiniMilvus.Index.Tests
+program=bin/Release/net11.0/linux-arm64/MiniMilvus.Index.Tests
 [ $# = 0 ] || exec "$emulator" $program "$@"
 
 # QEMU 7.2 never frees 0.3 MB per thread and 3 MB per graph's address space, so a single process would need more than 20 GB.

@@ -29,7 +29,7 @@ public sealed class ExportTests : IDisposable
             "namespace MiniMilvus.Course; public class Bridge { public static object Get() => Parts.Solution; }");
         await Dotnet.RunAsync(0, _copy.Path, "build", "course", "-c", "Release");
 
-        string[] check = ["course/bin/Release/net10.0/MiniMilvus.Course.dll", "check", "--seed", "0", "--json"];
+        string[] check = ["course/bin/Release/net11.0/MiniMilvus.Course.dll", "check", "--seed", "0", "--json"];
         await Dotnet.RunAsync(0, _copy.Path, [.. check, "all", "--solution"]);
         var chapters = JsonElement.Parse(await Dotnet.RunAsync(1, _copy.Path, [.. check, "all"])).GetProperty("chapters");
         Assert.Equal(["W1", "cost", "own-work"], chapters.EnumerateArray().Take(3).Select(c => c.GetProperty("rule").GetString()));

@@ -7,7 +7,7 @@ namespace MiniMilvus.Mutations;
 /// <summary>A temporary copy of the repository, including uncommitted changes, in which the mutations are compiled.</summary>
 internal sealed class ScratchTree(TimeSpan timeout, CancellationToken ct) : IDisposable
 {
-    private const string Output = "bin/Release/net10.0";
+    private const string Output = "bin/Release/net11.0";
 
     private readonly TemporaryFolder _folder = new(isUnderTest: false);
     private readonly Dictionary<string, SwitchedSource> _sources = [];
@@ -25,7 +25,7 @@ internal sealed class ScratchTree(TimeSpan timeout, CancellationToken ct) : IDis
         }
 
         var outputs = testProjects.Select(p => $"{p}/{Output}")
-            .Concat(Directory.GetDirectories("src").Select(p => $"{p}/obj/Release/net10.0/ref"))
+            .Concat(Directory.GetDirectories("src").Select(p => $"{p}/obj/Release/net11.0/ref"))
             .Where(Directory.Exists).SelectMany(folder => Directory.GetFiles(folder, "*", SearchOption.AllDirectories));
         var libraries = Directory.GetDirectories("src").Select(p => $"{p}/{Output}/MiniMilvus.{Path.GetFileName(p)}.dll");
         var sources = Run(".", "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").Split('\0');
@@ -58,7 +58,7 @@ internal sealed class ScratchTree(TimeSpan timeout, CancellationToken ct) : IDis
 
         string[] patched = [.. _sources.Keys.Select(file => string.Join('/', file.Split('/')[..2])).Distinct()];
         Build(Root, patched, "-m:1", "-p:BuildProjectReferences=false", "-p:BuildReadyToRun=false", "-p:WarningLevel=0");
-        var assemblies = patched.SelectMany(p => Directory.GetFiles($"{Root}/{p}/obj/Release/net10.0", "*.dll"));
+        var assemblies = patched.SelectMany(p => Directory.GetFiles($"{Root}/{p}/obj/Release/net11.0", "*.dll"));
         foreach (var assembly in assemblies.Append(typeof(TestWorker).Assembly.Location))
         {
             Array.ForEach(testProjects, p => File.Copy(assembly, $"{Root}/{p}/{Output}/{Path.GetFileName(assembly)}", overwrite: true));

@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
-runner=tests/Mutations/bin/Release/net10.0/MiniMilvus.Mutations.dll
+runner=tests/Mutations/bin/Release/net11.0/MiniMilvus.Mutations.dll
 if [ "${1:-}" != --prebuilt ] || [ ! -f "$runner" ]; then
   log=$(dotnet build tests/Mutations -c Release -v quiet 2>&1) ||
     { printf '%s\nFAILED: the build of the runner\n0 passed, 1 failed, 0 skipped\n' "$log"; exit 1; }

@@ -2,7 +2,7 @@ namespace MiniMilvus.EndToEnd;
 
 public sealed class FailoverSampleTests
 {
-    private static readonly string s_program = Path.Combine(Tools.Root, "samples/Recovery/bin/Release/net10.0/MiniMilvus.Recovery.dll");
+    private static readonly string s_program = Path.Combine(Tools.Root, "samples/Recovery/bin/Release/net11.0/MiniMilvus.Recovery.dll");
 
     [LongFact]
     public async Task Recovery_sample_waits_only_for_the_lease_of_a_vanished_machine()

@@ -34,7 +34,7 @@ internal sealed class LogProcess : IAsyncDisposable
     public static LogProcess Start(string verb, long term, IEnumerable<string> place)
     {
         var configuration = AppContext.BaseDirectory.Contains("/Release/", StringComparison.Ordinal) ? "Release" : "Debug";
-        var program = Path.Combine(Tools.Root, "tests/LogProcess/bin", configuration, "net10.0/MiniMilvus.LogProcess.dll");
+        var program = Path.Combine(Tools.Root, "tests/LogProcess/bin", configuration, "net11.0/MiniMilvus.LogProcess.dll");
         var started = new LogProcess(Process.Start(Tools.StartInfo("dotnet", [program, verb, $"{term}", .. place]))!);
         started._process.OutputDataReceived += (_, e) => started.Take(e.Data);
         started._process.ErrorDataReceived += (_, e) => started.Take(e.Data);

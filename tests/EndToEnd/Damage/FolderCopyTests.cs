@@ -99,7 +99,7 @@ public sealed class FolderCopyTests
         await File.WriteAllTextAsync(site.PathOf("data/seed.json"), "{}");
         await File.WriteAllTextAsync(site.PathOf("app.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk.Web">
-              <PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup>
+              <PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup>
               <Import Project="{targets}" />
             </Project>
             """);

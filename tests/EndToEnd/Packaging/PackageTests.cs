@@ -36,7 +36,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
             new[] { "Core", "Rpc", "Storage", "Woodpecker" }, p => Assert.True(
                 Directory.Exists(Path.Combine(cache, $"minimilvus.{p}".ToLowerInvariant())), $"expected the package of {p} to be used"));
         var output = await PackageFolder.DotnetAsync(
-            sample, Path.Combine(sample, "bin/Release/net10.0/Sample.dll"), Path.Combine(folder.Path, "log"));
+            sample, Path.Combine(sample, "bin/Release/net11.0/Sample.dll"), Path.Combine(folder.Path, "log"));
         Assert.NotEmpty(Directory.GetFiles(Path.Combine(folder.Path, "log"), "*.wal", SearchOption.AllDirectories));
         Assert.DoesNotContain("Unhandled exception", output, StringComparison.Ordinal);
     }
@@ -56,13 +56,13 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         var licenses = Assert.Single(Directory.GetDirectories(tools, "licenses", SearchOption.AllDirectories));
         Assert.All(["../LICENSE", "Lucene.Net/NOTICE.txt"], name => Assert.True(File.Exists(Path.Combine(licenses, name)), name));
         var mapped = await File.ReadAllTextAsync($"/proc/{server.Id}/maps");
-        Assert.Contains($"/tools/net10.0/{RuntimeInformation.RuntimeIdentifier}/minimilvus.dll", mapped, StringComparison.Ordinal);
+        Assert.Contains($"/tools/net11.0/{RuntimeInformation.RuntimeIdentifier}/minimilvus.dll", mapped, StringComparison.Ordinal);
         Directory.CreateDirectory(sample);
         File.Copy(Path.Combine(Tools.Root, "samples/HelloVectors/Program.cs"), Path.Combine(sample, "Program.cs"));
         await File.WriteAllTextAsync(Path.Combine(sample, "Sample.csproj"), Project(cache, "MiniMilvus.Client"));
         await PackageFolder.DotnetAsync(sample, "build", "-c", "Release", "--nologo", "-v", "quiet");
         var (code, output) = await Tools.RunAsync(TimeSpan.FromSeconds(60), "dotnet",
-            [Path.Combine(sample, "bin/Release/net10.0/Sample.dll"), "--address", server.GrpcAddress], sample,
+            [Path.Combine(sample, "bin/Release/net11.0/Sample.dll"), "--address", server.GrpcAddress], sample,
             ("MILVUS_TOKEN", "root:Milvus"));
         Assert.True(code == 0, output);
         Assert.Contains("crimson", output, StringComparison.Ordinal);
@@ -82,7 +82,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
             $"-p:RestorePackagesPath={Path.Combine(folder.Path, "cache")}", $"-p:RestoreFallbackFolders={Cached()}");
 
         Assert.Equal("Foxes hunt at dusk.", (await PackageFolder.DotnetAsync(sample, "built/bin/debug/hello.dll")).Trim());
-        var image = $"runtimes/{RuntimeInformation.RuntimeIdentifier}/lib/net10.0/MiniMilvus.Core.dll";
+        var image = $"runtimes/{RuntimeInformation.RuntimeIdentifier}/lib/net11.0/MiniMilvus.Core.dll";
         var assets = await File.ReadAllTextAsync(Path.Combine(sample, "built/bin/debug/hello.deps.json"));
         Assert.Equal(HasCompiler, assets.Contains(image, StringComparison.Ordinal));
     }
@@ -90,7 +90,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
     [Fact]
     public void The_release_build_is_compiled_ahead_of_time_and_so_is_the_tool_for_this_platform()
     {
-        var built = Directory.GetFiles(Path.Combine(Tools.Root, "src/Host/bin/Release/net10.0"), "*.dll");
+        var built = Directory.GetFiles(Path.Combine(Tools.Root, "src/Host/bin/Release/net11.0"), "*.dll");
         Assert.All(built, assembly => Assert.Equal(IsToBeCompiled(Path.GetFileName(assembly)), IsCompiled(File.OpenRead(assembly))));
         using var package = ZipFile.OpenRead(Path.Combine(made.Path, $"MiniMilvus.{made.Version}.nupkg"));
         var tools = package.Entries.Where(e => e.Name.EndsWith(".dll", StringComparison.Ordinal)).ToLookup(e => e.FullName.Split('/')[^2]);
@@ -161,7 +161,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
             <OutputType>Exe</OutputType>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <Nullable>enable</Nullable>
             <ImplicitUsings>enable</ImplicitUsings>
             <RestoreAdditionalProjectSources>{made.Path}</RestoreAdditionalProjectSources>

@@ -35,9 +35,11 @@ public sealed class ReleaseBuilds : ITestCondition, IDisposable
         string[][] steps =
         [
             ["git", "-C", Tools.Root, "archive", "--output", Path.Combine(folder, "release.tar"), release],
-            ["tar", "-xf", "release.tar"],
+            // A release keeps its language and target framework, but is built by today's SDK and runs on today's runtime.
+            ["tar", "-xf", "release.tar", "--exclude", "global.json"],
             [
                 "dotnet", "build", project, "-c", "Release", "-m:1", "-p:RunAnalyzers=false;BuildReadyToRun=false",
+                "-p:LangVersion=14;RollForward=Major;UseAppHost=false",
                 // A release needs no diagnostics, symbols or documentation, which take a third of the compiler's time.
                 "-p:Nullable=annotations;WarningLevel=0;TreatWarningsAsErrors=false;NuGetAudit=false;DiscoverEditorConfigFiles=false",
                 "-p:EnableNETAnalyzers=false;EnforceCodeStyleInBuild=false;EnableTrimAnalyzer=false;IsAotCompatible=false",

@@ -33,7 +33,7 @@ internal sealed partial class ServerProcess : IAsyncDisposable
 
     public static string Assembly { get; } = Path.Combine(
         Tools.Root, "src/Host/bin", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name,
-        "net10.0/minimilvus.dll");
+        "net11.0/minimilvus.dll");
 
     /// <summary>The server under test. <c>./test.sh --native</c> sets the variable.</summary>
     public static string Executable { get; } = Environment.GetEnvironmentVariable("MINIMILVUS_NATIVE") ?? Assembly;
