@@ -93,7 +93,7 @@ internal sealed class Watcher(Viewer viewer) : IAsyncDisposable
     {
         var lines = text.Split('\n');
         Assert.Equal(2, lines.Length);
-        return (lines[0]["event: ".Length..], JsonDocument.Parse(lines[1]["data: ".Length..]).RootElement);
+        return (lines[0]["event: ".Length..], JsonElement.Parse(lines[1]["data: ".Length..]));
     }
 
     public async ValueTask DisposeAsync()

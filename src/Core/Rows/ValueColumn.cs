@@ -177,7 +177,9 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
         return taken;
     }
 
+#pragma warning disable CA1517 // The analyzer misses that Write copies into the values.
     private sealed class Block(FieldId id, DataType type, int width, Memory<T> values) : ColumnBlock(id, values.Length / width)
+#pragma warning restore CA1517
     {
         public override bool Accepts(Column? column) => column is ValueColumn<T> typed && typed.Type == type && typed.Width == width;
 

@@ -61,7 +61,7 @@ public sealed class LivePipelineTests : IDisposable
             while (await events.MoveNextAsync())
             {
                 told += events.Current.Data;
-                if (events.Current.EventType == type && JsonDocument.Parse(events.Current.Data).RootElement is var data && fits(data))
+                if (events.Current.EventType == type && JsonElement.Parse(events.Current.Data) is var data && fits(data))
                 {
                     return data;
                 }
