@@ -90,7 +90,10 @@ public sealed partial class QuorumLogTests : IAsyncLifetime
         var (start, end) = (await AppendEverywhereAsync(0), await AppendEverywhereAsync(1));
         for (var store = 0; store < damaged; store++)
         {
-            Stores.DiskOf(store).Damage(ReplicaPaths.Segment(id), inHeader ? start + 20 : end - 1, 1);
+            // Two bytes, because one damaged byte of a header is restored.
+            var offset = inHeader ? start + 20 : end - 2;
+            Stores.DiskOf(store).Damage(ReplicaPaths.Segment(id), offset, 1);
+            Stores.DiskOf(store).Damage(ReplicaPaths.Segment(id), offset + 1, 1);
         }
 
         var inspector = new LogInspector(null, _objects, Stores, async ct => await Meta.RangeAsync("", ct), s_options, TimeProvider.System);
