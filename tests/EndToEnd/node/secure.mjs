@@ -5,7 +5,9 @@ import { MilvusClient } from '@zilliz/milvus2-sdk-node';
 import { address, ok, unique } from './client.mjs';
 
 test('TLS with an authority of our own', async () => {
-  const client = new MilvusClient({ address, ssl: true, tls: { rootCertPath: process.env.MINIMILVUS_CA }, timeout: 30_000, telemetry: { enabled: false } });
+  // Node.js rejects an IP address as the server's name.
+  const tls = { rootCertPath: process.env.MINIMILVUS_CA, serverName: 'localhost' };
+  const client = new MilvusClient({ address, ssl: true, tls, timeout: 30_000, telemetry: { enabled: false } });
   await client.connectPromise;
   const name = unique('secure');
   ok(await client.createCollection({ collection_name: name, dimension: 2, metric_type: 'L2', consistency_level: 'Strong' }), 'create');
