@@ -103,7 +103,8 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
         await Assert.ThrowsAsync<Grpc.Core.RpcException>(() => stranger.HasCollectionAsync("library"));
         Assert.Equal(collection, $"{(await PostAsync("aliases/describe", new { aliasName = "library" }))["collectionName"]}");
         await _ledger.AssertByQueryAsync(client);
-        var changes = client.GetCollection("library").SubscribeAsync(SubscriptionStart.After(_token))
+        using var root = Connect("root", RootPassword); // The token is older than the user's access.
+        var changes = root.GetCollection("library").SubscribeAsync(SubscriptionStart.After(_token))
             .Where(change => change.Operation != ChangeOperation.Watermark).Select(change => (change.Operation, change.RowCount));
         if (collection == "books")
         {
