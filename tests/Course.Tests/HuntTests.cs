@@ -139,12 +139,12 @@ public sealed class HuntTests : IDisposable
         {
             ScratchCopy.Create(s_root, Folder, number);
             File.WriteAllText(Path.Combine(Folder, "Directory.Build.props"), "<Project />"); // The build now fails at once.
-            Assert.Contains("NETSDK1013", Run(1, show), StringComparison.Ordinal);
+            Assert.Contains("NETSDK1241", Run(1, show), StringComparison.Ordinal);
         }
 
         string[] edited = [Path.Combine(Folder, ScratchCopy.ScriptFile), Path.Combine(Folder, "tests/Simulation/Console/Program.cs")];
         Array.ForEach(edited, file => File.WriteAllText(file, "edited"));
-        Assert.Contains(builds ? "Expected rows" : "NETSDK1013", Run(1, check), StringComparison.Ordinal);
+        Assert.Contains(builds ? "Expected rows" : "NETSDK1241", Run(1, check), StringComparison.Ordinal);
         Run(1, show);
         if (builds)
         {

@@ -15,6 +15,9 @@ internal static class ObjectCensus
         "System.Text.Json", "OpenTelemetry", "Microsoft.AspNetCore.Server",
     ];
 
+    /// <summary>The frame of a suspended async method of the framework. It has no type that reflection could inspect.</summary>
+    private static readonly Type s_continuation = Type.GetType("System.Runtime.CompilerServices.Continuation", throwOnError: true)!;
+
     /// <param name="skipped">Fields that are not followed, as <c>Type.field</c>.</param>
     public static Dictionary<Type, long> Take(object root, IReadOnlySet<string> skipped)
     {
@@ -26,7 +29,8 @@ internal static class ObjectCensus
             counts[type] = counts.GetValueOrDefault(type) + (type.IsValueType ? 0 : 1 + EntriesOf(value));
             var fields = fieldsOf.GetValueOrDefault(type) ?? (fieldsOf[type] = FieldsOf(type, skipped));
             var items = value is Array array && !type.GetElementType()!.IsPrimitive ? array.Cast<object?>() : [];
-            foreach (var next in items.Concat(fields.Select(field => field.GetValue(value))))
+            var referenced = items.Concat(fields.Select(field => field.GetValue(value)));
+            foreach (var next in referenced.Where(item => !s_continuation.IsInstanceOfType(item)))
             {
                 if (next?.GetType() is { IsPrimitive: false, IsEnum: false } its && (its.IsValueType || seen.Add(next)))
                 {

@@ -81,9 +81,9 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
             sample, "build", "hello.cs", "-v", "quiet", "-p:MSBuildWarningsAsErrors=MSB3277", "--artifacts-path", "built",
             $"-p:RestorePackagesPath={Path.Combine(folder.Path, "cache")}", $"-p:RestoreFallbackFolders={Cached()}");
 
-        Assert.Equal("Foxes hunt at dusk.", (await PackageFolder.DotnetAsync(sample, "built/bin/debug/hello.dll")).Trim());
+        Assert.Equal("Foxes hunt at dusk.", (await PackageFolder.DotnetAsync(sample, "built/bin/hello.cs/debug/hello.dll")).Trim());
         var image = $"runtimes/{RuntimeInformation.RuntimeIdentifier}/lib/net11.0/MiniMilvus.Core.dll";
-        var assets = await File.ReadAllTextAsync(Path.Combine(sample, "built/bin/debug/hello.deps.json"));
+        var assets = await File.ReadAllTextAsync(Path.Combine(sample, "built/bin/hello.cs/debug/hello.deps.json"));
         Assert.Equal(HasCompiler, assets.Contains(image, StringComparison.Ordinal));
     }
 
