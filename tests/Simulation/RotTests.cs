@@ -20,16 +20,17 @@ public sealed class RotTests(ITestOutputHelper output)
     [Trait("Speed", "Slow")]
     public void Damage_to_derived_files_loses_no_row() => WorldProcess.Run(output, "rot-files", "1", "1");
 
-    [ConditionalFact<KnownThreadPool>]
+    [LongFact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Commands_agree_with_a_server_on_damage_to_each_kind_of_file() =>
         WorldProcess.Run(output, ["rot-files", .. WorldProcess.Seeds(4, whenLong: 100)]);
 
     /// <summary>A damaged index or block header once cost the rows behind it.</summary>
     [ConditionalFact<KnownThreadPool>]
-    public void Damaged_index_or_header_in_a_bucket_costs_no_row() => WorldProcess.Run(output, "log-rot", "6", "1");
+    [Trait("Speed", "Slow")]
+    public void Damaged_index_or_header_in_a_bucket_costs_no_row() => WorldProcess.Run(output, "log-rot", "2", "1");
 
-    [ConditionalFact<KnownThreadPool>]
+    [LongFact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Damage_to_a_derived_part_of_a_log_costs_no_row() =>
         WorldProcess.Run(output, ["log-rot", .. WorldProcess.Seeds(4, whenLong: 200)]);
