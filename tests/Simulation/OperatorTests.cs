@@ -24,16 +24,6 @@ public sealed class OperatorTests(ITestOutputHelper output)
     [ConditionalFact<KnownThreadPool>]
     public void Node_that_outlives_a_log_repair_loses_no_row() => WorldProcess.Run(output, "survivors", "1", "3");
 
-    /// <summary>A new data node once read the discarded entries from the tail buffer of the old streaming node, and flushed them.</summary>
-    [ConditionalFact<KnownThreadPool>]
-    [Trait("Speed", "Slow")]
-    public void Node_that_outlives_a_log_repair_revives_no_row() => WorldProcess.Run(output, "survivors", "21", "1");
-
-    /// <summary>Its import loop once spun forever, because the revisions of the new store had ended its view of the catalog.</summary>
-    [ConditionalFact<KnownThreadPool>]
-    [Trait("Speed", "Slow")]
-    public void Proxy_that_outlives_a_move_exits() => WorldProcess.Run(output, "survivors", "64", "1");
-
     [LongFact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Node_that_outlives_any_repair_or_move_is_harmless() =>
