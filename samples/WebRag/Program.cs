@@ -8,6 +8,7 @@ using Microsoft.Extensions.AI;
 using Microsoft.Extensions.VectorData;
 using MiniMilvus.Client;
 using MiniMilvus.Rag;
+using MiniMilvus.Rag.Endpoints;
 using MiniMilvus.Rag.Reading;
 using OpenAI;
 
@@ -20,21 +21,21 @@ if (string.IsNullOrEmpty(settings["urls"] + settings["http_ports"] + settings["h
 
 builder.Services.AddEmbeddedMilvus(settings["DATA_FOLDER"] ?? "web-rag-data").AddMilvusCollection<string, Passage>("passages");
 builder.Services.AddSingleton<IEmbeddingGenerator<string, Embedding<float>>, MiniLm>();
+var chatTimeout = TimeSpan.FromMinutes(10); // A local model can take minutes to load.
 if (settings["CHAT_URL"] is { Length: > 0 } url && settings["CHAT_MODEL"] is { Length: > 0 } model)
 {
-    // Any other IChatClient can replace this one. It requires a key even if the server does not. A local model can take minutes to load.
+    // Any other IChatClient can replace this one. It requires a key even if the server does not.
     var key = new ApiKeyCredential(settings["CHAT_API_KEY"]?.Trim() is { Length: > 0 } given ? given : "none");
     var options = new OpenAIClientOptions
     {
         Endpoint = new Uri(url),
-        NetworkTimeout = TimeSpan.FromMinutes(10),
+        NetworkTimeout = chatTimeout,
         RetryPolicy = new ClientRetryPolicy(maxRetries: 0),
     };
-    options.AddPolicy(new LenientStreamPolicy(), PipelinePosition.PerCall);
-    builder.Services.AddSingleton(new OpenAIClient(key, options).GetChatClient(model).AsIChatClient());
+    var client = new OpenAIClient(key, options).GetChatClient(model).AsIChatClient();
+    builder.Services.AddSingleton<IChatClient>(new LenientChatClient(client, model, settings.GetValue<double?>("CHAT_TEMPERATURE")));
 }
 
-var chatOptions = new ChatOptions { Temperature = settings.GetValue<float?>("CHAT_TEMPERATURE") };
 await using var app = builder.Build();
 var chat = app.Services.GetService<IChatClient>();
 var embedder = app.Services.GetRequiredService<IEmbeddingGenerator<string, Embedding<float>>>();
@@ -125,39 +126,42 @@ async Task AnswerAsync(string question, Stream body, CancellationToken ct)
     ChatMessage[] messages = [new(ChatRole.System, Rules), new(ChatRole.User, prompt)];
     try
     {
-        var (output, sent, finish) = ("", 0, (ChatFinishReason?)null);
-        await foreach (var update in chat.GetStreamingResponseAsync(messages, chatOptions, ct))
+        var reply = new ChatReply();
+        await foreach (var update in chat.GetStreamingResponseAsync(messages, cancellationToken: ct))
         {
-            output += update.Text;
-            finish = update.FinishReason ?? finish;
-            if (WithoutReasoning(output)[sent..] is { Length: > 0 } text)
+            var sent = reply.Text;
+            reply.Add(update);
+            if (!reply.Text.StartsWith(sent, StringComparison.Ordinal))
             {
-                await SendAsync(new { text });
-                sent += text.Length;
+                await SendAsync(new { reset = true, text = reply.Text }); // The text so far was reasoning.
+            }
+            else if (reply.Text.Length > sent.Length)
+            {
+                await SendAsync(new { text = reply.Text[sent.Length..] });
             }
         }
 
-        if (finish != ChatFinishReason.Stop)
+        var notice = reply switch
         {
-            await SendAsync(new { notice = "The model did not finish its answer." });
+            { IsDeclined: true } => "The model declined to answer.",
+            { Problem: { } problem } => $"The answer is incomplete: {problem}.",
+            { Text: "" } => "The model wrote nothing.",
+            _ => null,
+        };
+        if (notice is not null)
+        {
+            await SendAsync(new { notice });
         }
     }
     catch (Exception e) when (!ct.IsCancellationRequested)
     {
-        await SendAsync(new { notice = $"Error from CHAT_URL: {e.Message}" }); // The status code has already been sent.
+        // The status code has already been sent.
+        await SendAsync(new { notice = $"Error from CHAT_URL: {EndpointError.Describe(e, chatTimeout, "CHAT_API_KEY")}" });
     }
 
     ValueTask SendAsync(object line) =>
         body.WriteAsync(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(line, JsonSerializerOptions.Web) + "\n"), ct);
 }
-
-// Some models begin with their reasoning, in <think> tags. A tag can arrive in several pieces.
-static string WithoutReasoning(string output) => output.TrimStart() switch
-{
-    var text when "<think>".StartsWith(text, StringComparison.Ordinal) => "",
-    var text when !text.StartsWith("<think>", StringComparison.Ordinal) => text,
-    var text => text.Split("</think>", 2) is [_, var answer] ? answer.TrimStart() : "",
-};
 
 internal sealed record Question(string Text)
 {

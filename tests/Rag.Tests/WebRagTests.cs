@@ -54,21 +54,29 @@ public sealed class WebRagTests : IAsyncLifetime, IDisposable
         foreach (var size in new[] { 1, 5, 100 })
         {
             Assert.Equal(("Ten [1].", ""), await AskAsync(Pieces("\n<think>Nine?\nNo.</think>\n\nTen [1].", size)));
+            Assert.Equal(("Ten [1].", ""), await AskAsync(Pieces("Nine?\nNo.</think>\n\nTen [1].", size)));
             Assert.Equal(("<th> is not <think>.", ""), await AskAsync(Pieces("<th> is not <think>.", size)));
         }
 
-        Assert.Equal(("", "The model did not finish its answer."), await AskAsync(Chunk("<think>Nine?", "length")));
+        var unfinished = await AskAsync(Chunk("<think>Nine?", "length"));
+        Assert.Equal(("", "The answer is incomplete: the model reached its token limit."), unfinished);
 
         static string Pieces(string text, int size) => string.Concat(text.Chunk(size).Select(c => Chunk(new(c), null))) + Chunk("", "stop");
     }
 
     [Fact]
-    public async Task Empty_finish_reason_is_accepted_and_an_error_in_the_stream_is_shown()
+    public async Task Nonstandard_replies_are_read_and_errors_are_shown_in_the_words_of_the_server()
     {
         const string Quoted = """It logs {"error":"full","finish_reason":""}""";
         await using var app = await StartAsync();
         Assert.Equal((Quoted + ".", ""), await AskAsync(Chunk(Quoted, "") + Chunk(".", "stop")));
         Assert.Contains("out of memory", (await AskAsync(Chunk("Ten", "") + "data: {\"error\":\"out of memory\"}\n\n")).Notice);
+        Assert.Equal(("Ten.", ""), await AskAsync(Chunk("Ten.", "eos")));
+        Assert.Equal(("Ten.", ""), await AskAsync("""{"choices":[{"message":{"content":"Ten."},"finish_reason":"stop"}]}"""));
+        Assert.Equal(("", "The model wrote nothing."), await AskAsync(Chunk("", "stop")));
+        Assert.Equal(("", "The model declined to answer."), await AskAsync(Chunk("", "content_filter")));
+        Assert.EndsWith("HTTP 404: no such model", (await AskAsync("""{"message":"no such model"}""", status: 404)).Notice);
+        Assert.Contains("set CHAT_API_KEY", (await AskAsync("Unauthorized", status: 401)).Notice);
     }
 
     [Fact]
@@ -156,11 +164,12 @@ public sealed class WebRagTests : IAsyncLifetime, IDisposable
         (await _http.PutAsync($"documents?name={name}", content, ct)).EnsureSuccessStatusCode();
     }
 
-    private async Task<(string Text, string Notice)> AskAsync(string reply)
+    private async Task<(string Text, string Notice)> AskAsync(string reply, int status = 200)
     {
-        _mock.Reply(200, reply);
+        _mock.Reply(status, reply);
         using var response = await _http.PostAsJsonAsync("ask", new { text = "How long?" });
         var lines = (await response.Content.ReadAsStringAsync()).TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
-        return (string.Concat(lines.Select(line => line["text"])), string.Concat(lines.Select(line => line["notice"])));
+        var text = lines.Aggregate("", (shown, line) => (line["reset"] is null ? shown : "") + line["text"]);
+        return (text, string.Concat(lines.Select(line => line["notice"])));
     }
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Microsoft.Extensions.AI;
 using MiniMilvus.Rag.Endpoints;
 using MiniMilvus.Rag.Library;
@@ -31,68 +30,59 @@ internal sealed class AnswerWriter(IChatClient client, string name, WriterLimits
     /// <inheritdoc cref="ILibrary.WriteAsync"/>
     public async Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct)
     {
-        var (context, reply) = (quoted.Context!, new Reply());
+        ChatMessage[] messages = [.. quoted.Context!.Prompt.Select(m => new ChatMessage(new ChatRole(m.Role), m.Text))];
+        var reply = new ChatReply();
+        string? problem;
         try
         {
-            await ReadAsync([.. context.Prompt.Select(m => new ChatMessage(new ChatRole(m.Role), m.Text))], reply, onText, ct);
+            problem = await ReadAsync(messages, reply, onText, ct);
         }
         catch (Exception e) when (!ct.IsCancellationRequested && e is not OutOfMemoryException)
         {
             // Each client has its own exception types, and the quotes are a usable answer without the model.
-            reply.Problem = ModelEndpoints.Describe(e, limits.Silence);
+            problem = ModelEndpoints.Describe(e, limits.Silence);
         }
-        if (reply.IsDeclined || WrittenText.IsRefusal(reply.Text))
+        var text = WrittenText.Cut(reply.Text, limits.Chars);
+        if (reply.IsDeclined || WrittenText.IsRefusal(text))
         {
             return (quoted with { IsUnsure = quoted.IsKnown })
                 .WithNotice(reply.IsDeclined ? $"{name} declined to answer." : $"{name} found no answer in the passages.");
         }
-        return reply.Text.Length == 0
-            ? quoted.WithNotice(reply.Problem is null ? $"{name} wrote nothing." : $"{name} wrote no answer: {reply.Problem}")
-            : quoted.WithWritten(reply.Text).WithNotice(reply.Problem is null ? null : $"The answer is incomplete: {reply.Problem}.");
+        return text.Length == 0
+            ? quoted.WithNotice(problem is null ? $"{name} wrote nothing." : $"{name} wrote no answer: {problem}")
+            : quoted.WithWritten(text).WithNotice(problem is null ? null : $"The answer is incomplete: {problem}.");
     }
 
     public void Dispose() => client.Dispose();
 
     /// <summary>Leaving the stream early closes the connection, which stops the model.</summary>
-    private async Task ReadAsync(ChatMessage[] messages, Reply reply, Func<string, Task>? onText, CancellationToken ct)
+    /// <returns>Why the text is missing or incomplete, or null.</returns>
+    private async Task<string?> ReadAsync(ChatMessage[] messages, ChatReply reply, Func<string, Task>? onText, CancellationToken ct)
     {
         using var silence = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, silence.Token);
-        var (output, finish) = (new StringBuilder(), (ChatFinishReason?)null);
+        var previous = "";
+        var updates = 0;
         await foreach (var update in client.GetStreamingResponseAsync(messages, options: null, either.Token))
         {
             silence.CancelAfter(Timeout.InfiniteTimeSpan); // A slow reader is not a silent model.
-            finish = update.FinishReason ?? finish;
-            reply.IsDeclined |= finish == ChatFinishReason.ContentFilter;
-            var visible = update.Text.Length == 0 ? reply.Text : WrittenText.Visible(output.Append(update.Text).ToString());
-            if (WrittenText.Cut(visible, limits.Chars) is var text && text != reply.Text)
+            reply.Add(update);
+            var text = WrittenText.Cut(reply.Text, limits.Chars);
+            if (onText is not null && text != previous && (text.Length == 0 || !WrittenText.MayBeRefusal(text)))
             {
-                reply.Text = text;
-                await (onText is null || (text.Length > 0 && WrittenText.MayBeRefusal(text)) ? Task.CompletedTask : onText(text));
+                await onText(text);
             }
-            if (++reply.Updates > Math.Max(UpdatesMax, limits.Chars) || visible.Length > limits.Chars)
+            previous = text;
+            if (reply.Text.Length > limits.Chars)
             {
-                reply.Problem = visible.Length > limits.Chars
-                    ? string.Create(CultureInfo.InvariantCulture, $"it reached the limit of {limits.Chars:N0} characters (--chat-length)")
-                    : "the model did not stop reasoning";
-                return;
+                return string.Create(CultureInfo.InvariantCulture, $"it reached the limit of {limits.Chars:N0} characters (--chat-length)");
+            }
+            if (++updates > Math.Max(UpdatesMax, limits.Chars))
+            {
+                return "the model did not stop reasoning";
             }
             silence.CancelAfter(limits.Silence);
         }
-        reply.Problem = finish == ChatFinishReason.Length ? "the model reached its token limit"
-            : finish is null && reply.Text.Length > 0 ? "the endpoint did not mark its end"
-            : null;
-    }
-
-    private sealed class Reply
-    {
-        public string Text { get; set; } = "";
-
-        public int Updates { get; set; }
-
-        public bool IsDeclined { get; set; }
-
-        /// <summary>Why the text is missing or incomplete.</summary>
-        public string? Problem { get; set; }
+        return reply.Problem;
     }
 }

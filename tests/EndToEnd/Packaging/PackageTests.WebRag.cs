@@ -145,7 +145,7 @@ public sealed partial class PackageTests
 
         await SubmitAsync(page, "#ask", "reject", "#notice", "model not found");
         await SubmitAsync(page, "#ask", "fail", "#notice", "out of memory");
-        await SubmitAsync(page, "#ask", "truncate", "#notice", "did not finish");
+        await SubmitAsync(page, "#ask", "truncate", "#notice", "incomplete");
     }
 
     private static async Task<BackgroundProcess> OpenWebRagAsync(IPage page, string folder, string chatUrl)

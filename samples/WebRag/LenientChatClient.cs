@@ -46,7 +46,7 @@ internal sealed class LenientChatClient(IChatClient inner, string model, double?
             return result;
         }
         catch (ClientResultException e)
-            when (stream && e.Status is 400 or 422 && ModelEndpoints.BodyOf(e).Contains("stream", StringComparison.OrdinalIgnoreCase))
+            when (stream && e.Status is 400 or 422 && EndpointError.BodyOf(e).Contains("stream", StringComparison.OrdinalIgnoreCase))
         {
             return await SendAsync(prompt, stream: false, ct);
         }
