@@ -100,7 +100,7 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
     [InlineData(429, null, "Retry in 99999999999999999999s", 1, "HTTP 429: Retry in")]
     [InlineData(404, null, """[{"error":{"message":"model \"x\" not found"}}]""", 1, "HTTP 404: model \"x\" not found")]
     [InlineData(200, null, """{"error":"Unexpected endpoint"}""", 1, "Unexpected endpoint")]
-    [InlineData(401, null, "no such\nkey", 1, "HTTP 401: no such key")]
+    [InlineData(401, null, "no such\nkey", 1, "HTTP 401: no such key (set RAG_API_KEY to this endpoint's key)")]
     [InlineData(413, null, "too many", 1, "too many (The request had 2 texts; --embeddings-batch lowers that.)")]
     [InlineData(200, null, """{"data":[]}""", 1, "0 embeddings for 2 texts")]
     [InlineData(200, null, "<html>", 1, "returned no embeddings")]
@@ -173,12 +173,10 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [InlineData("https://api.openai.com/v1", null, "openai", "openai", null)]
-    [InlineData("https://api.openai.com.example/v1", null, "openai", "openai", "OPENAI_API_KEY is sent to api.openai.com.example,")]
-    [InlineData("http://localhost:8080/v1", null, "openai", "openai", "OPENAI_API_KEY is sent to localhost,")]
-    [InlineData("http://[::1]:8080/v1", null, "openai", "openai", "OPENAI_API_KEY is sent to [::1],")]
-    [InlineData("http://api.openai.com/v1", null, "openai", null, "OPENAI_API_KEY is not sent")]
-    [InlineData("http://192.0.2.1/v1", null, "openai", null, "OPENAI_API_KEY is not sent")]
-    [InlineData("http://localhost.example/v1", null, "openai", null, "OPENAI_API_KEY is not sent")]
+    [InlineData("https://api.openai.com.example/v1", null, "openai", null, null)]
+    [InlineData("https://api.openai.com@models.example/v1", null, "openai", null, null)]
+    [InlineData("http://localhost:11434/v1", null, "openai", null, null)]
+    [InlineData("http://api.openai.com/v1", null, "openai", null, null)]
     [InlineData("https://models.example/v1", "own", "openai", "own", null)]
     [InlineData("http://127.0.0.1/v1", "own", null, "own", null)]
     [InlineData("http://models.example/v1", "own", "openai", "own", "RAG_API_KEY is sent unencrypted")]
@@ -191,16 +189,16 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [InlineData("OPENAI_API_KEY", "Bearer secret", 1)]
-    [InlineData("UNRELATED", null, 0)]
-    public async Task Key_is_sent_with_one_warning_or_there_is_no_authorization_header(string variable, string? header, int warnings)
+    [InlineData("RAG_API_KEY", "Bearer secret")]
+    [InlineData("OPENAI_API_KEY", null)]
+    public async Task Only_the_own_key_reaches_another_endpoint(string variable, string? header)
     {
         _environment.Clear();
         _environment[variable] = "secret";
         using var embedder = await OpenEmbedderAsync();
         ReplyWithChat("Ten seconds [1].");
         await WriteAsync();
-        Assert.Equal((header, warnings), (_mock.Requests.Single().Authorization, _warnings.Count));
+        Assert.Equal((header, 0), (_mock.Requests.Single().Authorization, _warnings.Count));
     }
 
     [Fact]

@@ -46,6 +46,8 @@ internal sealed partial class ModelEndpoints(Func<string, string?> environment, 
     {
         AggregateException { InnerExceptions: [.., var last] } => Describe(last, timeout),
         OperationCanceledException => $"no reply within {timeout.TotalSeconds:F0} s",
+        ClientResultException { Status: 401 } rejected =>
+            $"HTTP 401: {OneLine(MessageIn(BodyOf(rejected)))} (set {ApiKey.OwnVariable} to this endpoint's key)",
         ClientResultException { Status: > 0 } rejected => $"HTTP {rejected.Status}: {OneLine(MessageIn(BodyOf(rejected)))}",
         _ => OneLine(error.Message),
     };
