@@ -21,7 +21,7 @@ internal sealed record Backend(ServerConnection Server, MilvusClient Outside, Em
             // The server starts while the model loads.
             var opening = OpenEmbedderAsync(options, endpoints, ct);
             var ports = new ServerPorts(options.ServerPort, IsOwnerOnly: !options.AllowOtherAccounts);
-            await using var server = await ServerConnection.OpenAsync(options.Address, options.DataFolder, ports, ct, new(options));
+            await using var server = await ServerConnection.OpenAsync(options.Address, options.DataFolder, ports, ct, options.Collection);
             using var embedder = await opening;
             try
             {

@@ -89,11 +89,10 @@ internal sealed record RagOptions
         Add("--data", defaults.DataFolder, (o, v) => o with { DataFolder = DataFolderOf(v) },
             "Folder for uploaded files and the local server's data.");
         Add<string?>("--address", default, (o, v) => o with { Address = v },
-            "HOST:PORT of a running server, or https://HOST:PORT; a login is taken from MILVUS_TOKEN. Default: 127.0.0.1:19530, where "
-            + "a server is started if none is listening.");
+            "HOST:PORT of a running server, or https://HOST:PORT; a login is taken from MILVUS_TOKEN. By default, the store's own "
+            + "server is started.");
         Add("--server-port", defaults.ServerPort, (o, v) => o with { ServerPort = v },
-            "Port of the local server, which is started if none is listening. With 0, or if another --data folder uses the port, a "
-            + "free one is chosen.");
+            "Port of the store's own server. With 0, or if the port is in use, a free one is chosen.");
         Add("--port", PageServer.DefaultPort, (o, v) => o with { PagePort = v },
             "Port of the web page on 127.0.0.1; if it is in use, a free port is chosen.");
         Add<bool>("--no-page", default, (o, v) => o with { PagePort = v ? null : o.PagePort },

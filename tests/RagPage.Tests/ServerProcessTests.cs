@@ -63,12 +63,25 @@ public sealed class ServerProcessTests(ServerProcessTests.Running running) : ICl
     }
 
     [Fact]
-    public async Task Server_that_listens_already_is_used_and_never_killed()
+    public async Task New_store_starts_its_own_server_beside_one_that_listens_on_its_port()
     {
-        var port = new Uri($"http://{running.Server.GrpcAddress}").Port;
-        await using var found = await ServerConnection.OpenAsync(null, running.Folder.Path, new ServerPorts(port), CancellationToken.None);
+        var (port, folder) = (new Uri($"http://{running.Server.GrpcAddress}").Port, new TemporaryFolder());
+        await using (var own = await ServerConnection.OpenAsync(null, folder.Path, new ServerPorts(port), CancellationToken.None))
+        {
+            Assert.NotNull(own.State.ProcessId);
+            Assert.NotEqual(running.Server.GrpcAddress, own.Address);
+            Assert.Contains("--address", own.Description, StringComparison.Ordinal);
+        }
+        folder.Delete();
+    }
+
+    [Fact]
+    public async Task Named_server_is_used_and_never_killed()
+    {
+        await using var found =
+            await ServerConnection.OpenAsync(running.Server.GrpcAddress, running.Folder.Path, new ServerPorts(), CancellationToken.None);
         Assert.Null(found.State.ProcessId);
-        Assert.Contains("was already running", found.State.KillRefusal, StringComparison.Ordinal);
+        Assert.Contains("--address", found.State.KillRefusal, StringComparison.Ordinal);
         await Assert.ThrowsAsync<InvalidOperationException>(() => found.KillAsync(CancellationToken.None));
         Assert.False(Directory.Exists(Path.Combine(running.Folder.Path, "server")));
     }
@@ -79,7 +92,7 @@ public sealed class ServerProcessTests(ServerProcessTests.Running running) : ICl
         var (port, folder) = (ReservedPorts.Take(), new TemporaryFolder());
         using var others = new TcpListener(IPAddress.Loopback, port);
         others.Start();
-        await using var found = await ServerConnection.OpenAsync(null, folder.Path, new ServerPorts(port), CancellationToken.None);
+        await using var found = await ServerConnection.OpenAsync($"127.0.0.1:{port}", folder.Path, new(), CancellationToken.None);
         Assert.True(found.State.IsUp);
         others.Stop();
         await NextAsync(found, state => !state.IsUp);

@@ -1,62 +1,69 @@
 using Grpc.Core;
 using MiniMilvus.Client;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Server;
 
 /// <summary>
-/// Decides whether a store may use a server that it finds on its port. A database property records which data folder uses a collection,
-/// so that two folders never share one by accident.
+/// Decides whether the server that a store finds on its port belongs to that store. Any program could be listening there, so it gets
+/// neither a login nor a write. A database property records which data folder uses a collection.
 /// </summary>
-internal sealed class ServerClaim(RagOptions options)
+internal sealed class ServerClaim(string dataFolder, string collection)
 {
     private static readonly TimeSpan ReplyTimeMax = TimeSpan.FromSeconds(30);
 
-    private readonly string _key = $"rag.store.{options.Collection}";
-    private readonly string _store = PassageStore.HashOf(FolderScan.RealPath(options.DataFolder))[..16];
-    private readonly bool _hasOwnData = ServerFolder.HasData(Path.Combine(options.DataFolder, "server"));
-    private readonly bool _isNew = !Directory.Exists(ServerConnection.LockFolderOf(options.DataFolder));
+    private readonly string _key = $"rag.store.{collection}";
+    private readonly string _store = PassageStore.HashOf(FolderScan.RealPath(dataFolder))[..16];
 
-    public async Task<bool> TryClaimAsync(MilvusClient found, CancellationToken ct)
+    /// <summary>The store has been used, but has no data of its own: earlier releases stored it on any server that they found.</summary>
+    private readonly bool _isStoredElsewhere =
+        Directory.Exists(ServerConnection.LockFolderOf(dataFolder)) && !ServerFolder.HasData(Path.Combine(dataFolder, "server"));
+
+    /// <param name="isFolderServed">Whether some server is running on the store's own data.</param>
+    public async Task<bool> IsHeldAsync(string address, bool isFolderServed, CancellationToken ct)
     {
-        // Any account could be listening on the default port. An assistant's documents go there only if its store is already there.
-        if (options is { Mcp: true, ServerPort: MilvusClient.DefaultPort } && (_isNew || _hasOwnData))
+        // The property alone proves nothing: it outlives a data folder that was deleted to start over.
+        if (!isFolderServed && !_isStoredElsewhere)
         {
             return false;
         }
+        using var found = new MilvusClient(new Uri($"http://{address}"), new MilvusClientOptions { Retry = MilvusRetryPolicy.None });
         try
         {
-            return await ClaimAsync(
-                found, async holder => holder is null && (!_hasOwnData || await found.HasCollectionAsync(options.Collection, ct)), ct);
+            return await ReadHolderAsync(found, ct) == _store;
         }
-        catch (RpcException e) when (e.StatusCode != StatusCode.Unauthenticated && !ct.IsCancellationRequested)
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unauthenticated)
+        {
+            throw MiniMilvusException.Invalid($"The server at {address} requires a login. If it holds this store, pass --address "
+                + $"{address}. Otherwise pass --server-port 0.");
+        }
+        catch (Exception e) when (e is RpcException or MilvusException && !ct.IsCancellationRequested)
         {
             return false; // Not a Milvus server, or another account's.
         }
     }
 
     /// <summary>Marks the store's own server, which briefly outlives a killed parent and its reservation of the port.</summary>
-    public Task MarkAsync(MilvusClient own, CancellationToken ct) => ClaimAsync(own, _ => Task.FromResult(true), ct);
-
-    private async Task<bool> ClaimAsync(MilvusClient client, Func<string?, Task<bool>> mayReplace, CancellationToken ct)
+    public async Task MarkAsync(MilvusClient own, CancellationToken ct)
     {
-        var call = new CallOptions(deadline: DateTime.UtcNow + ReplyTimeMax, cancellationToken: ct);
         try
         {
-            var holder = (await client.Service.DescribeDatabaseAsync(new(), call)).Properties.FirstOrDefault(p => p.Key == _key)?.Value;
-            if (holder == _store || !await mayReplace(holder))
+            if (await ReadHolderAsync(own, ct) != _store)
             {
-                return holder == _store;
+                var claim = new Contracts.Wire.Common.KeyValuePair { Key = _key, Value = _store };
+                await own.Service.AlterDatabaseAsync(new() { Properties = { claim } }, CallOf(ct));
             }
-            var claim = new Contracts.Wire.Common.KeyValuePair { Key = _key, Value = _store };
-            await client.Service.AlterDatabaseAsync(new() { Properties = { claim } }, call);
-            return true;
         }
-        catch (Exception e)
-            when (e is MilvusException or RpcException { StatusCode: StatusCode.Unimplemented or StatusCode.PermissionDenied })
+        catch (MilvusException)
         {
-            return true; // An older server, or a login that may not change the database, remains usable without a claim.
+            return; // A full disk rejects the mark, and the store must still open so that files can be removed.
         }
     }
+
+    private static CallOptions CallOf(CancellationToken ct) => new(deadline: DateTime.UtcNow + ReplyTimeMax, cancellationToken: ct);
+
+    private async Task<string?> ReadHolderAsync(MilvusClient client, CancellationToken ct) =>
+        (await client.Service.DescribeDatabaseAsync(new(), CallOf(ct))).Properties.FirstOrDefault(p => p.Key == _key)?.Value;
 }

@@ -7,7 +7,7 @@ namespace MiniMilvus.Rag.Server;
 
 /// <summary>
 /// The connection to the server named by --address, or else to the data folder's server. That is a child process of this or another
-/// process with the same folder, or a standalone server on the store's port if <see cref="ServerClaim"/> allows it.
+/// process with the same folder, or a standalone server on the store's port that already holds it (<see cref="ServerClaim"/>).
 /// </summary>
 internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
 {
@@ -37,14 +37,14 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
 
     public static string LockFolderOf(string dataFolder) => Path.Combine(dataFolder, "locks", "server");
 
-    /// <param name="claim">Null accepts any standalone server.</param>
     public static async Task<ServerConnection> OpenAsync(
-        string? address, string dataFolder, ServerPorts ports, CancellationToken ct, ServerClaim? claim = null)
+        string? address, string dataFolder, ServerPorts ports, CancellationToken ct, string collection = RagOptions.DefaultCollection)
     {
         if (address is not null)
         {
             return Found(address, ports, "was specified with --address");
         }
+        var claim = new ServerClaim(dataFolder, collection); // Before the lock makes a new store look used.
         var locks = LockFolderOf(dataFolder);
         FolderLock? parentLock;
         for (var waited = TimeSpan.Zero; (parentLock = SharedStore.TryLock(locks)) is null; waited += SharedStore.PollInterval)
@@ -78,12 +78,10 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
     }
 
     /// <summary>Opens another connection to the same server, with credentials from the environment.</summary>
-    public MilvusClient Connect() => Connect(Address);
-
-    private static MilvusClient Connect(string address)
+    public MilvusClient Connect()
     {
-        var (host, port) = Parse(address);
-        var scheme = address.StartsWith(Tls, StringComparison.OrdinalIgnoreCase) ? Tls : Plain;
+        var (host, port) = Parse(Address);
+        var scheme = Address.StartsWith(Tls, StringComparison.OrdinalIgnoreCase) ? Tls : Plain;
         // RestartRetry repeats work as soon as the server is back. The client's backoff would only lengthen the measured outage.
         var options = new MilvusClientOptions { Retry = MilvusRetryPolicy.None };
         return MilvusClient.FromEnvironment(string.Create(CultureInfo.InvariantCulture, $"{scheme}{host}:{port}"), options);
@@ -102,7 +100,7 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
     }
 
     private static async Task<ServerConnection> FindOrStartAsync(
-        string folder, ServerPorts ports, bool isReserved, ServerClaim? claim, CancellationToken ct)
+        string folder, ServerPorts ports, bool isReserved, ServerClaim claim, CancellationToken ct)
     {
         // The server of a killed parent may still be shutting down. One that stays was started on this folder by hand.
         for (var waited = TimeSpan.Zero; waited < HandoverTime && IsInUse(); waited += SharedStore.PollInterval)
@@ -113,8 +111,7 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
         if (port != 0 && await FoundServer.IsListeningAsync(DefaultHost, port, ct))
         {
             var address = string.Create(CultureInfo.InvariantCulture, $"{DefaultHost}:{port}");
-            using var client = Connect(address);
-            if (claim is null || IsInUse() || await claim.TryClaimAsync(client, ct))
+            if (await claim.IsHeldAsync(address, IsInUse(), ct))
             {
                 return Found(address, ports, "was already running");
             }
@@ -123,9 +120,9 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
         folder = ServerFolder.Open(folder);
         PrivateFolder.TryCreate(folder); // It may have been moved. ProtectStore has already reported a failure.
         var kept = await KeptServer.StartAsync(folder, ports with { Grpc = port }, ct);
-        var reason = port == ports.Grpc ? "" : $"because port {ports.Grpc} is in use, ";
+        var reason = port == ports.Grpc ? "" : $"because port {ports.Grpc} is in use (--address names a running server), ";
         var server = new ServerConnection(kept, kept, $"{reason}process {kept.State.ProcessId}, data in {folder}");
-        await (claim?.MarkAsync(server.Client, ct) ?? Task.CompletedTask);
+        await claim.MarkAsync(server.Client, ct);
         return server;
 
         bool IsInUse() => FolderLock.FindOwner(Path.Combine(folder, "meta")) is not null;

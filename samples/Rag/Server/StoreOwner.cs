@@ -117,6 +117,12 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
             throw MiniMilvusException.Invalid($"Process {Environment.ProcessId} is using this store "
                 + $"{(options.AllowOtherAccounts ? "with" : "without")} --allow-other-accounts. Do the same, or use another --data.");
         }
+        // A joining process adds its folders to the selection, and its questions are answered here. An assistant asks none.
+        if (!other.Mcp && options.ChatUrl is not null && (other.ChatUrl, other.ChatModel) != (options.ChatUrl, options.ChatModel))
+        {
+            throw MiniMilvusException.Invalid($"Process {Environment.ProcessId} is using this store, and would send your passages to "
+                + $"{options.ChatModel} at {options.ChatUrl.Authority}. Pass the same --chat-url and --chat-model, or use another --data.");
+        }
         var joined = new Joined(Environment.ProcessId, (await OpenPageAsync(parts, other.PagePort, connected))?.Address, [], []);
         if (!other.Mcp && other.Answering != options.Answering)
         {

@@ -17,6 +17,8 @@ public sealed class LibraryServer : IAsyncLifetime
 
     internal MilvusClient Client { get; private set; } = null!;
 
+    internal string Address => _server!.GrpcAddress;
+
     internal WordsEmbedder Model { get; } = new();
 
     public async Task InitializeAsync()

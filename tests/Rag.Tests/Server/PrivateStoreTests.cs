@@ -29,18 +29,26 @@ public sealed class PrivateStoreTests(LibraryServer server) : IClassFixture<Libr
     }
 
     [Fact]
-    public async Task Collection_on_a_standalone_server_belongs_to_one_data_folder()
+    public async Task Found_server_is_used_only_by_the_store_that_it_already_holds()
     {
-        var first = new RagOptions { DataFolder = server.FolderOf(_alias), Collection = _alias };
-        var second = first with { DataFolder = server.FolderOf(server.NewAlias()) };
+        var (folder, other) = (server.FolderOf(_alias), server.FolderOf(server.NewAlias()));
+        Directory.CreateDirectory(ServerConnection.LockFolderOf(other));
+        Assert.False(await IsHeldAsync(other, _alias));
 
-        Assert.False(await ClaimAsync(first with { Mcp = true }));
-        Assert.True(await ClaimAsync(first));
-        Assert.False(await ClaimAsync(second));
-        Assert.True(await ClaimAsync(second with { Collection = server.NewAlias() }));
-        Directory.CreateDirectory(ServerConnection.LockFolderOf(first.DataFolder));
-        Assert.True(await ClaimAsync(first with { Mcp = true }));
+        await new ServerClaim(folder, _alias).MarkAsync(server.Client, default);
+        Assert.False(await IsHeldAsync(folder, _alias)); // A new store in the place of a deleted one.
 
-        Task<bool> ClaimAsync(RagOptions options) => new ServerClaim(options).TryClaimAsync(server.Client, default);
+        Directory.CreateDirectory(ServerConnection.LockFolderOf(folder));
+        Assert.True(await IsHeldAsync(folder, _alias));
+        Assert.False(await IsHeldAsync(folder, server.NewAlias()));
+        Assert.False(await IsHeldAsync(other, _alias));
+
+        Directory.CreateDirectory(Path.Combine(folder, "server", "meta"));
+        Assert.False(await IsHeldAsync(folder, _alias));
+        Assert.True(await IsHeldAsync(folder, _alias, isFolderServed: true));
+        Assert.False(await IsHeldAsync(other, _alias, isFolderServed: true));
+
+        Task<bool> IsHeldAsync(string data, string collection, bool isFolderServed = false) =>
+            new ServerClaim(data, collection).IsHeldAsync(server.Address, isFolderServed, default);
     }
 }
