@@ -79,6 +79,24 @@ public sealed class JobPlannerTests
         Assert.Equal([postings, Hnsw], jobs.OrderByDescending(job => job.Priority).Select(job => ((Job.BuildIndex)job).Index));
     }
 
+    [Theory]
+    [InlineData(1000, false, 10, 10)]
+    [InlineData(0, true, 10, 10)]
+    [InlineData(99, false, 10, 0)]
+    [InlineData(1000, false, 3600, 0)]
+    public void Manual_compaction_waits_for_a_short_retention_instead_of_copying_many_deleted_rows(
+        int retained, bool awaitsCount, int retentionSeconds, int expectedSeconds)
+    {
+        var replaced = Segment(1, 1000) with { Retained = retained, AwaitsCount = awaitsCount };
+        var unplanned = Segment(3, 1000) with { Retained = 1000 };
+        var shard = Shard(replaced, Segment(2, 1000), unplanned) with { Retention = TimeSpan.FromSeconds(retentionSeconds) };
+        var plan = new CompactionPlan(replaced.Record.Channel, new(11), [new(1), new(2)], CompactionPlanState.Executing, SegmentId.None);
+
+        var dueAt = JobPlanner.ManualTime(shard, plan, Now, new CompactionOptions(), wasteMin: 100_000);
+
+        Assert.Equal(Now.Plus(TimeSpan.FromSeconds(expectedSeconds)), Timestamp.Later(Now, dueAt));
+    }
+
     private static ShardCounts Shard(params SegmentCounts[] segments) =>
         new([.. segments], Now) { LastDeleteAt = Now, Retention = TimeSpan.FromSeconds(10) };
 

@@ -1,4 +1,5 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Compaction;
 
@@ -85,6 +86,22 @@ internal static class JobPlanner
 
         Job Compact(PlannedCompaction plan, Timestamp dueAt) =>
             new Job.Compact(plan) { DueAt = dueAt, Priority = plan.Inputs.Select(s => candidates[s.Id]).Sum(s => s.BytesOf(s.Purgeable)) };
+    }
+
+    /// <summary>
+    /// When a plan of a manual compaction is due. If it would copy and index many rows that were just deleted, only for the next purge to
+    /// copy the rest again, it waits for a short retention period.
+    /// </summary>
+    public static Timestamp ManualTime(
+        ShardCounts shard, CompactionPlan plan, Timestamp requestedAt, CompactionOptions options, long wasteMin)
+    {
+        if (shard.Retention >= options.TriggerInterval)
+        {
+            return Timestamp.Zero;
+        }
+
+        var waste = shard.Segments.Where(s => plan.Inputs.Contains(s.Record.Id)).Sum(s => s.BytesOf(s.AwaitsCount ? s.Rows : s.Retained));
+        return waste >= wasteMin ? requestedAt.Plus(shard.Retention) : Timestamp.Zero;
     }
 
     /// <summary>Whether the output has no space for another segment like its smallest input.</summary>

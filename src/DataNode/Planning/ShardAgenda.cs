@@ -73,7 +73,7 @@ internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProv
         };
         List<Job> jobs =
         [
-            .. ManualJobs(view, requests),
+            .. ManualJobs(view, counts, requests),
             .. isAutomatic && AwaitsExpiry(view, segments) ? [new Job.FlushShard(ExpiryFlush)] : Array.Empty<Job>(),
             .. segments.Where(s => countAt[s.Id] < Timestamp.Max).GroupBy(s => Timestamp.Later(view.Now, countAt[s.Id]))
                 .Select(group => new Job.Count([.. group]) { DueAt = group.Key, Priority = -group.Min(CountedUntil) }),
@@ -140,7 +140,7 @@ internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProv
             && segments.Exists(s => current.ExpiredFractionOf(s) >= share && view.Expiry.ExpiredFractionOf(s) < share);
     }
 
-    private IEnumerable<Job> ManualJobs(ShardView view, IReadOnlyList<CompactionRecord> requests)
+    private IEnumerable<Job> ManualJobs(ShardView view, ShardCounts counts, IReadOnlyList<CompactionRecord> requests)
     {
         // Plans wait for the flush. Expiry needs one too: it uses the time of the checkpoint, which stands still on an idle log.
         var hasTtl = TimeToLive.Of(view.Collection) is not null;
@@ -151,7 +151,11 @@ internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProv
             .. requests.Except(unflushed).SelectMany(
                 r => r.Plans.Where(p => p.Channel == view.Channel && p.State == CompactionPlanState.Executing
                     && view.InputsOf(p).All(s => s.IsDamaged || Backoff.Allows(s.ManifestPath, JobBackoff.Rewrite))),
-                (r, plan) => new Job.Manual(r.Id, plan) { Priority = long.MaxValue - r.Id }),
+                (r, plan) => new Job.Manual(r.Id, plan)
+                {
+                    DueAt = JobPlanner.ManualTime(counts, plan, r.RequestedAt, options.Compaction, options.DeletedBytesMin),
+                    Priority = long.MaxValue - r.Id,
+                }),
         ];
     }
 
