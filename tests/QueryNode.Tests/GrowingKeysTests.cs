@@ -15,7 +15,7 @@ public sealed class GrowingKeysTests
     public void Readers_beside_the_writer_find_the_row_before_the_newest(bool isText)
     {
         const int Rows = 1_000_000;
-        var (keys, key) = (new GrowingKeys(), isText ? new PrimaryKey("seven") : new PrimaryKey(7));
+        var (keys, key) = (new GrowingKeys(), isText ? new EncodedKey("seven"u8.ToArray()) : new EncodedKey(7));
         keys.Add(key, 0);
         var (wrong, hasEnded) = (0, false);
         var readers = Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(_ => new Thread(() =>

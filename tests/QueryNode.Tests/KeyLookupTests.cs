@@ -21,7 +21,7 @@ public sealed class KeyLookupTests
         for (var number = -500; number < 500; number++)
         {
             Assert.False(number < 0 && deferred.IsSorted);
-            var key = isText ? new PrimaryKey($"größe-{number}") : new PrimaryKey(number);
+            var key = EncodedKey.Of(isText ? new PrimaryKey($"größe-{number}") : new PrimaryKey(number));
             Assert.Equal(sorted.RowsOf(key), deferred.RowsOf(key));
         }
 
@@ -40,7 +40,7 @@ public sealed class KeyLookupTests
         while (seen.TryAdd(HashOf(key), key));
 
         var keys = new KeyLookup(new StringColumn(World.Id, new[] { seen[HashOf(key)], key }), null, defersSort: true);
-        Assert.Equal([1], keys.RowsOf(new PrimaryKey(key)).ToArray());
+        Assert.Equal([1], keys.RowsOf(EncodedKey.Of(new PrimaryKey(key))).ToArray());
 
         static uint HashOf(string text) => KeyBloomFilter.HashOf(System.Text.Encoding.UTF8.GetBytes(text));
     }

@@ -32,7 +32,7 @@ public sealed class KeyVersionTests
             {
                 var (before, at) = ((ulong)random.Next(1, 140), (ulong)random.Next(1, 140));
                 var found = new List<int>();
-                segment.FindKey(new PrimaryKey(key), new Timestamp(before), new Timestamp(at), found);
+                segment.FindKey(new EncodedKey(key), new Timestamp(before), new Timestamp(at), found);
                 var expected = Enumerable.Range(0, rows.Length)
                     .Where(
                         r => rows[r].Key == key && rows[r].Tick < before

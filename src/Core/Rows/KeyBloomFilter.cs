@@ -31,6 +31,8 @@ internal sealed class KeyBloomFilter
 
     public static uint HashOf(ReadOnlySpan<byte> utf8) => Crc32C.Of(utf8);
 
+    public static uint HashOf(EncodedKey key) => key.IsText ? HashOf(key.Utf8) : HashOf(key.Number);
+
     public static uint[] HashesOf(Column keys)
     {
         var hashes = new uint[keys.Count];

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.QueryNode.Segments;
 
@@ -16,7 +17,7 @@ internal sealed class GrowingKeys
     private ImmutableDictionary<int, int[]> _orderByBlock = ImmutableDictionary<int, int[]>.Empty;
 
     /// <summary>Rows must be added in order, before they are published.</summary>
-    public void Add(PrimaryKey key, int row)
+    public void Add(EncodedKey key, int row)
     {
         if (row == _previous.Length)
         {
@@ -25,12 +26,13 @@ internal sealed class GrowingKeys
             Volatile.Write(ref _previous, larger);
         }
 
-        _previous[row] = Newest(key); // Set first, because concurrent readers follow this link.
-        _newestByNumber.Replace(NumberOf(key), row);
+        var number = NumberOf(key);
+        _previous[row] = _newestByNumber.Find(number); // Set first, because concurrent readers follow this link.
+        _newestByNumber.Replace(number, row);
     }
 
     /// <summary>The newest row of a key, or <see cref="None"/>.</summary>
-    public int Newest(PrimaryKey key) => _newestByNumber.Find(NumberOf(key));
+    public int Newest(EncodedKey key) => _newestByNumber.Find(NumberOf(key));
 
     /// <summary>The previous row with the same key.</summary>
     public int PreviousRow(int row) => Volatile.Read(ref _previous)[row];
@@ -49,7 +51,15 @@ internal sealed class GrowingKeys
         return order;
     }
 
-    // The runtime's hash is randomized, so clients cannot choose keys that collide.
-    private static long NumberOf(PrimaryKey key) =>
-        key.Text is { } text ? ((long)key.StableHash() << 32) | (uint)text.GetHashCode(StringComparison.Ordinal) : key.Number;
+    private static long NumberOf(EncodedKey key)
+    {
+        if (!key.IsText)
+        {
+            return key.Number;
+        }
+
+        // The runtime's hash of text is randomized, so clients cannot choose keys that collide. It omits an odd last byte.
+        var randomized = string.GetHashCode(MemoryMarshal.Cast<byte, char>(key.Utf8));
+        return ((long)KeyBloomFilter.HashOf(key.Utf8) << 32) | (uint)randomized;
+    }
 }

@@ -176,9 +176,10 @@ internal sealed class GrowingSegment : Segment
             }
         }
 
-        for (var row = 0; row < rows.Count; row++)
+        var keys = rows.PrimaryKeyColumn;
+        for (var row = 0; row < keys.Count; row++)
         {
-            _keys.Add(rows.KeyAt(row), state.Rows + row);
+            _keys.Add(EncodedKey.Of(keys, row), state.Rows + row);
         }
 
         Interlocked.Add(ref _unindexedRows, BacklogOf(rows));
@@ -248,12 +249,12 @@ internal sealed class GrowingSegment : Segment
 
     public override ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys) => _keys.OrderOf(firstRow, keys);
 
-    public override void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
+    public override void FindKey(EncodedKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
     {
         var published = Rows; // Keys are indexed before their rows are published.
         for (var row = _keys.Newest(key); row != GrowingKeys.None; row = _keys.PreviousRow(row))
         {
-            if (row >= published || TickOf(row) >= insertedBefore || (key.Text is not null && KeyOf(row) != key))
+            if (row >= published || TickOf(row) >= insertedBefore || (key.IsText && !HasKey(row, key)))
             {
                 continue;
             }
@@ -297,6 +298,12 @@ internal sealed class GrowingSegment : Segment
                 to.Add(new VectorPart(source, null, run.FirstRow, run.Rows));
             }
         }
+    }
+
+    private bool HasKey(int row, EncodedKey key)
+    {
+        var block = BlockOf(Volatile.Read(ref _state).Blocks, row);
+        return block.Rows.PrimaryKeyColumn.BytesAt(row - block.FirstRow).Span.SequenceEqual(key.Utf8);
     }
 
     private static RowBlock BlockOf(RowBlock[] blocks, int row)

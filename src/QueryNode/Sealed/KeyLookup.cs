@@ -1,4 +1,3 @@
-using System.Text;
 using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.QueryNode.Sealed;
@@ -35,7 +34,7 @@ internal sealed class KeyLookup
     public int[]? Candidates(Column keys) => HashesIfUnsorted() is { } hashes ? hashes.Filter.Candidates(keys) : Sorted.Candidates(keys);
 
     /// <summary>The rows of a key, oldest first.</summary>
-    public ReadOnlySpan<int> RowsOf(PrimaryKey key)
+    public ReadOnlySpan<int> RowsOf(EncodedKey key)
     {
         if (HashesIfUnsorted() is { } hashes && Scan(hashes, key) is { } rows)
         {
@@ -47,10 +46,9 @@ internal sealed class KeyLookup
     }
 
     /// <returns>Null if it is time to sort.</returns>
-    private int[]? Scan(Hashes hashes, PrimaryKey primaryKey)
+    private int[]? Scan(Hashes hashes, EncodedKey key)
     {
-        var key = primaryKey.Text is { } text ? new EncodedKey(Encoding.UTF8.GetBytes(text)) : new EncodedKey(primaryKey.Number);
-        var hash = primaryKey.Text is null ? KeyBloomFilter.HashOf(key.Number) : KeyBloomFilter.HashOf(key.Utf8);
+        var hash = KeyBloomFilter.HashOf(key);
         if (!hashes.Filter.MayHave(hash))
         {
             return [];

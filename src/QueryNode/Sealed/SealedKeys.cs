@@ -1,4 +1,3 @@
-using System.Text;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
@@ -107,10 +106,9 @@ internal sealed class SealedKeys
     public int[]? Candidates(Column keys) => _filter?.Candidates(keys);
 
     /// <summary>The range of <see cref="Order"/> that holds a key's rows.</summary>
-    public (int First, int End) Find(PrimaryKey primaryKey)
+    public (int First, int End) Find(EncodedKey key)
     {
-        var key = primaryKey.Text is { } text ? new EncodedKey(Encoding.UTF8.GetBytes(text)) : new EncodedKey(primaryKey.Number);
-        var hash = primaryKey.Text is null ? KeyBloomFilter.HashOf(key.Number) : KeyBloomFilter.HashOf(key.Utf8);
+        var hash = KeyBloomFilter.HashOf(key);
         if (_order.Length == 0 || _filter?.MayHave(hash) == false || Compare(0, key) > 0 || Compare(_order.Length - 1, key) < 0)
         {
             return (0, 0);

@@ -247,7 +247,7 @@ internal sealed class SealedSegment : Segment
 
     public override ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys) => _keys.Sorted.OrderMemory;
 
-    public override void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
+    public override void FindKey(EncodedKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
     {
         insertedBefore = insertedBefore <= RowsUntil ? insertedBefore : RowsUntil.Plus(1);
         var versions = _keys.RowsOf(key);

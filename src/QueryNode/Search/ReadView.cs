@@ -218,7 +218,7 @@ internal sealed class ReadView : ISegmentSource
         foreach (var key in keys)
         {
             ct.ThrowIfCancellationRequested();
-            segment.FindKey(key, at.Plus(1), at, rows);
+            segment.FindKey(EncodedKey.Of(key), at.Plus(1), at, rows);
         }
 
         return rows;

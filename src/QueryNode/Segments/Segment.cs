@@ -90,7 +90,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
     /// <paramref name="notDeletedAt"/>, newest first. A delete also removes all older rows of its key, so the lookup stops at the first
     /// deleted row and its cost does not grow with the key's history.
     /// </summary>
-    public abstract void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows);
+    public abstract void FindKey(EncodedKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows);
 
     /// <summary>The rows of a run in key order, relative to its first row. They may include later rows of its key column.</summary>
     public abstract ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys);
@@ -134,7 +134,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
         var found = new List<int>();
         foreach (var i in Candidates(keys))
         {
-            Delete(RowBatch.KeyOf(keys, i), tick, before, found);
+            Delete(EncodedKey.Of(keys, i), tick, before, found);
         }
 
         Deletes.Publish();
@@ -167,7 +167,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
             ct.ThrowIfCancellationRequested();
             if (new PartitionId(batch.Partitions.Span[i]).Covers(Partition))
             {
-                Delete(RowBatch.KeyOf(batch.Keys, i), batch.TickOf(i), batch.BeforeOf(i), found);
+                Delete(EncodedKey.Of(batch.Keys, i), batch.TickOf(i), batch.BeforeOf(i), found);
             }
         }
 
@@ -183,7 +183,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
     /// <summary>The rows of a key column that may be in the segment.</summary>
     protected virtual IEnumerable<int> Candidates(Column keys) => Enumerable.Range(0, keys.Count);
 
-    private void Delete(PrimaryKey key, Timestamp tick, Timestamp before, List<int> found)
+    private void Delete(EncodedKey key, Timestamp tick, Timestamp before, List<int> found)
     {
         found.Clear();
         FindKey(key, before, tick, found);
