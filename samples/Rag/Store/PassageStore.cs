@@ -35,6 +35,9 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     /// <summary>Receives the source and the path of each hit. A withdrawn file is omitted even before its rows are deleted.</summary>
     public Func<string, string, bool> IsServed { get; init; } = (_, _) => true;
 
+    /// <summary>Appended to the filter of every search; empty, or a condition that starts with " and".</summary>
+    public string Restriction { get; init; } = "";
+
     /// <summary>The fields that a collection of an earlier layout lacks.</summary>
     public IReadOnlyList<string> MissingFields { get; init; } = [];
 
@@ -75,7 +78,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, (int Vector, int Words) depth, int limit,
         CancellationToken ct, ConsistencyLevel level = ConsistencyLevel.Strong, string? condition = null)
     {
-        var among = In(PassageSchema.Source, sources) + (condition is null ? "" : $" and ({condition})");
+        var among = In(PassageSchema.Source, sources) + Restriction + (condition is null ? "" : $" and ({condition})");
         var excluded = new HashSet<string>();
         while (true)
         {
