@@ -14,7 +14,6 @@ internal sealed partial class ModelEndpoints(Func<string, string?> environment, 
     /// <summary>The timeout of one attempt. Waits between attempts do not count.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(100);
 
-    private const int ErrorCharsMax = 300;
     private const int OllamaPort = 11434;
 
     private readonly List<HttpClient> _clients = [];
@@ -41,18 +40,7 @@ internal sealed partial class ModelEndpoints(Func<string, string?> environment, 
     public static Uri ApiOf(Uri address) =>
         address is { AbsolutePath: "/", Port: OllamaPort } ? new UriBuilder(address) { Path = "/v1" }.Uri : address;
 
-    /// <summary>One line that says why a request failed, in the endpoint's own words if it replied.</summary>
-    public static string Describe(Exception error, TimeSpan timeout) => error switch
-    {
-        AggregateException { InnerExceptions: [.., var last] } => Describe(last, timeout),
-        OperationCanceledException => $"no reply within {timeout.TotalSeconds:F0} s",
-        ClientResultException { Status: 401 } rejected =>
-            $"HTTP 401: {OneLine(MessageIn(BodyOf(rejected)))} (set {ApiKey.OwnVariable} to this endpoint's key)",
-        ClientResultException { Status: > 0 } rejected => $"HTTP {rejected.Status}: {OneLine(MessageIn(BodyOf(rejected)))}",
-        _ => OneLine(error.Message),
-    };
-
-    public static string BodyOf(ClientResultException error) => error.GetRawResponse()?.Content.ToString() ?? "";
+    public static string Describe(Exception error, TimeSpan timeout) => EndpointError.Describe(error, timeout, ApiKey.OwnVariable);
 
     /// <summary>Servers reject an input above their token limit with various statuses; llama.cpp uses 500.</summary>
     public static bool SaysTooLong(PipelineResponse? response) =>
@@ -78,15 +66,6 @@ internal sealed partial class ModelEndpoints(Func<string, string?> environment, 
 
     [GeneratedRegex("too (large|long)|context (length|size)|(less|more|longer) than .{0,20}tokens|token limit", RegexOptions.IgnoreCase)]
     private static partial Regex TooLong();
-
-    [GeneratedRegex("""(?<="message"\s*:\s*")([^"\\]|\\["\\/bfnrt]|\\u[0-9a-fA-F]{4})+""")]
-    private static partial Regex JsonMessage();
-
-    /// <summary>Servers nest the message at different depths.</summary>
-    private static string MessageIn(string body) => JsonMessage().Match(body) is { Success: true } m ? Regex.Unescape(m.Value) : body;
-
-    private static string OneLine(string text) =>
-        string.Join(' ', text[..Math.Min(text.Length, ErrorCharsMax)].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
 
     /// <summary>The OpenAI client requires a key, so this removes the placeholder when there is none.</summary>
     private sealed class Transport(HttpClient http, bool hasKey) : HttpClientPipelineTransport(http)
