@@ -1,10 +1,12 @@
 // A RAG web app on the embedded database: upload a document, replace it, search, and stream a cited answer.
 using System.ClientModel;
 using System.ClientModel.Primitives;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.AI;
+using Microsoft.Extensions.Caching.Memory;
 using Microsoft.Extensions.VectorData;
 using MiniMilvus.Client;
 using MiniMilvus.Rag;
@@ -26,9 +28,14 @@ if (settings["CHAT_URL"] is { Length: > 0 } url && settings["CHAT_MODEL"] is { L
 {
     // Any other IChatClient can replace this one. It requires a key even if the server does not.
     var key = new ApiKeyCredential(settings["CHAT_API_KEY"]?.Trim() is { Length: > 0 } given ? given : "none");
+    var endpoint = new Uri(url);
+
+    // The passages go only to that endpoint: HTTP_PROXY would carry even a request for the loopback address over the network.
+    var handler = new SocketsHttpHandler { UseProxy = !endpoint.IsLoopback, AllowAutoRedirect = false };
     var options = new OpenAIClientOptions
     {
-        Endpoint = new Uri(url),
+        Endpoint = endpoint,
+        Transport = new HttpClientPipelineTransport(new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan }),
         NetworkTimeout = chatTimeout,
         RetryPolicy = new ClientRetryPolicy(maxRetries: 0),
     };
@@ -42,11 +49,14 @@ var embedder = app.Services.GetRequiredService<IEmbeddingGenerator<string, Embed
 var passages = app.Services.GetRequiredService<VectorStoreCollection<string, Passage>>();
 await passages.EnsureCollectionExistsAsync();
 var collection = app.Services.GetRequiredService<MilvusClient>().GetCollection("passages");
+using var removed = new MemoryCache(new MemoryCacheOptions()); // The passages of recently removed documents, by file name.
 
 app.MapGet("/", () => Results.File(Path.Combine(AppContext.BaseDirectory, "index.html"), "text/html"));
 app.MapGet("/documents", () => passages.GetAsync(p => p.Position == 0, int.MaxValue).Select(p => p.File).Order());
 app.MapPut("/documents", UploadAsync);
-app.MapDelete("/documents", (string name, CancellationToken ct) => ReplaceAsync(name, [], ct));
+app.MapDelete("/documents", RemoveAsync);
+app.MapPost("/documents/restore", RestoreAsync);
+app.MapGet("/passages", (string[] id, CancellationToken ct) => passages.GetAsync(id.Distinct(), cancellationToken: ct));
 app.MapPost("/search", async (Question question, CancellationToken ct) =>
     question.Error ?? Results.Ok(await SearchAsync(question.Text, ct)));
 app.MapPost("/ask", (Question question, CancellationToken ct) =>
@@ -60,9 +70,12 @@ async Task<IResult> UploadAsync(string name, Stream body, CancellationToken ct)
         using var content = new MemoryStream();
         await body.CopyToAsync(content, ct);
         var read = DocumentPassage.ReadAll(name, content.ToArray());
+
+        // Each version of a file has its own keys, so a passage whose key no longer exists is out of date.
+        var version = Convert.ToHexString(SHA256.HashData([.. Encoding.UTF8.GetBytes(name), .. SHA256.HashData(content.ToArray())]));
         List<Passage> rows = [.. read.Select((p, i) => new Passage
         {
-            Id = $"{name}#{i}", File = name, Position = i, Heading = p.Heading, Text = p.Text,
+            Id = $"{version}#{i}", File = name, Position = i, Heading = p.Heading, Text = p.Text,
             Pages = p.FirstPage == p.LastPage ? $"{p.FirstPage}" : $"{p.FirstPage}–{p.LastPage}",
         })];
         if (rows.Count > 7000)
@@ -73,6 +86,7 @@ async Task<IResult> UploadAsync(string name, Stream body, CancellationToken ct)
         var embeddings = await embedder.GenerateAsync(rows.Select(p => $"{p.Heading}\n{p.Text}"), cancellationToken: ct);
         rows.ForEach(p => p.Embedding = embeddings[p.Position]);
         await ReplaceAsync(name, rows, ct);
+        removed.Remove(name); // Restoring the removed version would overwrite this one.
         return Results.Ok(new { passages = read.Count, read[0].Warning });
     }
     catch (Exception e) when (e is UnreadableFileException or ArgumentException or BadHttpRequestException
@@ -80,6 +94,27 @@ async Task<IResult> UploadAsync(string name, Stream body, CancellationToken ct)
     {
         return Results.Problem($"Cannot store {name} ({e.Message}). Nothing was changed.", statusCode: 400);
     }
+}
+
+async Task RemoveAsync(string name, CancellationToken ct)
+{
+    var rows = await passages.GetAsync(p => p.File == name, int.MaxValue, new() { IncludeVectors = true }, ct).ToListAsync(ct);
+    if (rows.Count > 0)
+    {
+        removed.Set(name, rows, TimeSpan.FromHours(1));
+        await ReplaceAsync(name, [], ct);
+    }
+}
+
+async Task<IResult> RestoreAsync(string name, CancellationToken ct)
+{
+    if (removed.Get<List<Passage>>(name) is not { } rows)
+    {
+        return Results.Problem($"Cannot restore {name}: a removal can be undone for an hour, until the app restarts.", statusCode: 404);
+    }
+
+    await ReplaceAsync(name, rows, ct);
+    return Results.Ok();
 }
 
 // One transaction writes the new passages and deletes the file's other rows, so neither a concurrent request nor a crash can expose a

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -13,6 +14,7 @@ public sealed class WebRagTests : IAsyncLifetime, IDisposable
     private static readonly TimeSpan s_limit = TimeSpan.FromMinutes(2);
 
     private readonly MockEndpoint _mock = new();
+    private readonly Dictionary<string, string> _environment = [];
     private readonly DataFolder _folder = new();
     private readonly HttpClient _http = new() { Timeout = s_limit };
 
@@ -45,6 +47,49 @@ public sealed class WebRagTests : IAsyncLifetime, IDisposable
         var (target, authorization, body) = _mock.Requests.Single();
         Assert.Equal(("/v1/chat/completions", "Bearer secret", "tiny"), (target, authorization, body.GetProperty("model").GetString()));
         Assert.Equal(temperature, body.TryGetProperty("temperature", out var sent) ? sent.GetDouble() : null);
+    }
+
+    [Fact]
+    public async Task Local_model_gets_no_OpenAI_key_and_is_not_reached_through_a_proxy()
+    {
+        await using var other = new MockEndpoint();
+        await other.StartAsync();
+        _environment["OPENAI_API_KEY"] = "for-openai";
+        _environment["OPENAI_BASE_URL"] = _environment["http_proxy"] = $"{other.Address}";
+        _environment["no_proxy"] = _environment["NO_PROXY"] = _environment["CHAT_API_KEY"] = "";
+        await using var app = await StartAsync();
+
+        await AskAsync(Chunk("Ten.", "stop"));
+
+        Assert.Empty(other.Requests);
+        Assert.Equal("Bearer none", _mock.Requests.Single().Authorization);
+    }
+
+    [Fact]
+    public async Task Removal_is_undone_whole_but_never_over_a_newer_version()
+    {
+        await using var app = await StartAsync();
+        await PutAsync("depot.txt", string.Concat(Enumerable.Range(0, 90).Select(i => $"The depot stores {i} crates of rope. ")));
+        var before = await SearchAsync();
+        await RemoveAsync();
+        await RemoveAsync();
+        Assert.DoesNotContain("depot", await SearchAsync());
+
+        Assert.Equal(HttpStatusCode.OK, await RestoreAsync());
+        Assert.Equal(before, await SearchAsync());
+
+        await RemoveAsync();
+        await PutAsync("depot.txt", "The depot is closed.");
+        Assert.Equal(HttpStatusCode.NotFound, await RestoreAsync());
+        Assert.Contains("closed", await SearchAsync());
+
+        async Task RemoveAsync() => (await _http.DeleteAsync("documents?name=depot.txt")).EnsureSuccessStatusCode();
+
+        async Task<HttpStatusCode> RestoreAsync() => (await _http.PostAsync("documents/restore?name=depot.txt", null)).StatusCode;
+
+        // No passage has this word, so only the embeddings rank them.
+        async Task<string> SearchAsync() =>
+            await (await _http.PostAsJsonAsync("search", new { text = "cord" })).Content.ReadAsStringAsync();
     }
 
     [Fact]
@@ -146,6 +191,11 @@ public sealed class WebRagTests : IAsyncLifetime, IDisposable
         var start = Tools.StartInfo("dotnet", [program, "--DATA_FOLDER", _folder.Path, .. settings]);
         start.Environment.Remove("ASPNETCORE_URLS");
         start.Environment.Remove("ASPNETCORE_HTTP_PORTS"); // Set in the .NET container images.
+        foreach (var (name, value) in _environment)
+        {
+            start.Environment[name] = value;
+        }
+
         return new("WebRag", start);
     }
 

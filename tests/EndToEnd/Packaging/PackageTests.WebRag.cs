@@ -9,6 +9,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
 using MiniMilvus.Launcher;
+using MiniMilvus.Rag.Tests;
 using static Microsoft.Playwright.Assertions;
 
 namespace MiniMilvus.EndToEnd;
@@ -17,6 +18,10 @@ public sealed partial class PackageTests
 {
     private const string Markup = "<img src=x>";
     private const string WordName = $"Küche & \"kettle\" #1 {Markup}.docx";
+    private const string Answer = "article:first-child .answer";
+    private const string Notice = "article:first-child .notice";
+    private const string FirstSource = "article:first-child li:first-child";
+    private const string StoredNames = "#documents li:not(.removed) span";
     private static readonly string s_webRag = Path.Combine(Tools.Root, "samples/WebRag");
 
     [Fact]
@@ -51,30 +56,36 @@ public sealed partial class PackageTests
 
         // Disposal killed the process, so the answer comes from recovered data.
         await AssertStreamedAnswerAsync(page, folder.Path);
+
+        await using var model = new MockEndpoint();
+        await model.StartAsync();
+        await using var app = await OpenWebRagAsync(page, folder.Path, $"{model.Address}");
+        await AssertAnswerIsKeptAsync(page, model);
+        await AssertLongListAsync(page);
     }
 
     private static async Task AssertUploadsAsync(IPage page)
     {
-        await SubmitAsync(page, "#ask", "Anything?", "#notice", "Upload a document first.");
-        await SubmitAsync(page, "#ask", " ", "#notice", "Enter a question");
+        await SubmitAsync(page, "#ask", "Anything?", Notice, "Upload a document first.");
+        await SubmitAsync(page, "#ask", " ", Notice, "Enter a question");
         var pdf = await File.ReadAllBytesAsync(Path.Combine(Tools.Root, "samples/Rag/Evaluation/collections/parish_hall/fire_plan.pdf"));
         await UploadAsync(page, "fire.pdf", pdf, "Stored fire.pdf");
         await UploadAsync(page, WordName, WordFile("Kettles carry a two-year warranty.", times: 40), "4 passages");
-        await SubmitAsync(page, "#search", "fire exits", "#source-1", "[1] fire.pdf, page ");
-        await SubmitAsync(page, "#search", "guarantee", "#source-1", "two-year"); // Only the embedding can match.
+        await SubmitAsync(page, "#search", "fire exits", FirstSource, "[1] fire.pdf, page ");
+        await SubmitAsync(page, "#search", "guarantee", FirstSource, "two-year"); // Only the embedding can match.
 
         await UploadAsync(page, WordName, WordFile($"Kettles carry a five-year warranty. {Markup}"), "1 passage.");
         await UploadAsync(page, WordName, [], "(empty). Nothing was changed.");
         await UploadAsync(page, WordName, WordFile(" "), "(without text). Nothing was changed.");
         await UploadAsync(page, WordName, WordFile("Truncated.")[..200], "damaged");
         await UploadAsync(page, WordName, WordFile("Too long.", times: 120_000), "split the file");
-        await SubmitAsync(page, "#ask", "two-year warranty", "#notice", "--CHAT_URL");
-        await Expect(page.Locator("#source-1")).ToContainTextAsync($"five-year warranty. {Markup}");
-        Assert.DoesNotContain("two-year", await page.InnerTextAsync("#sources"));
+        await SubmitAsync(page, "#ask", "two-year warranty", Notice, "--CHAT_URL");
+        await Expect(page.Locator(FirstSource)).ToContainTextAsync($"five-year warranty. {Markup}");
+        Assert.DoesNotContain("two-year", await page.InnerTextAsync("#results ol"));
         Assert.Equal(0, await page.Locator("img").CountAsync());
 
         await page.GetByLabel("Remove fire.pdf").ClickAsync();
-        await Expect(page.Locator("#documents span")).ToHaveTextAsync([WordName]);
+        await Expect(page.Locator(StoredNames)).ToHaveTextAsync([WordName]);
     }
 
     private static async Task AssertAtomicReplacementAsync(Uri address)
@@ -133,19 +144,78 @@ public sealed partial class PackageTests
         });
         await chat.StartAsync();
         await using var app = await OpenWebRagAsync(page, folder, chat.Urls.Single());
-        await Expect(page.Locator("#documents span")).ToHaveTextAsync([WordName]);
+        await Expect(page.Locator(StoredNames)).ToHaveTextAsync([WordName]);
 
-        await SubmitAsync(page, "#ask", "How long is the guarantee?", "#answer", $"Five years {Markup}");
+        await SubmitAsync(page, "#ask", "How long is the guarantee?", Answer, $"Five years {Markup}");
+        await UploadAsync(page, "foxes.txt", [.. "Foxes hunt at dusk."u8], "Stored"); // It must not interrupt the answer.
         firstPartShown.SetResult();
-        await page.Locator("#answer a").ClickAsync();
+        await page.Locator($"{Answer} a").ClickAsync();
         await Expect(page.Locator(":target")).ToContainTextAsync("five-year warranty");
-        await Expect(page.Locator("#notice")).ToBeEmptyAsync();
+        await Expect(page.Locator(Notice)).ToBeEmptyAsync();
         Assert.Contains("five-year warranty", prompt);
         Assert.DoesNotContain("two-year", prompt);
 
-        await SubmitAsync(page, "#ask", "reject", "#notice", "model not found");
-        await SubmitAsync(page, "#ask", "fail", "#notice", "out of memory");
-        await SubmitAsync(page, "#ask", "truncate", "#notice", "incomplete");
+        await SubmitAsync(page, "#ask", "reject", Notice, "model not found");
+        await SubmitAsync(page, "#ask", "fail", Notice, "out of memory");
+        await SubmitAsync(page, "#ask", "truncate", Notice, "incomplete");
+    }
+
+    private static async Task AssertAnswerIsKeptAsync(IPage page, MockEndpoint model)
+    {
+        var answer = page.Locator(".answered .answer");
+        var warning = page.Locator(".answered .warning");
+        model.Reply(200, """
+            data: {"choices":[{"delta":{"content":"At noon?"}}]}
+            data: {"choices":[{"delta":{"content":"</think>At dusk [1]."},"finish_reason":"stop"}]}
+            """);
+        await SubmitAsync(page, "#ask", "When do foxes hunt?", ".answered .answer", "dusk");
+        model.Reply(500, "out of memory");
+        await SubmitAsync(page, "#ask", "And owls?", Notice, "out of memory");
+        await UploadAsync(page, "bread.txt", [.. "Bread needs flour."u8], "Stored");
+        await UploadAsync(page, "foxes.txt", [], "Nothing was changed.");
+        await UploadAsync(page, "foxes.txt", [.. "Foxes hunt at dusk."u8], "Stored");
+        await Expect(answer).ToHaveTextAsync("At dusk [1].");
+        await Expect(warning).ToBeHiddenAsync();
+
+        await page.GetByLabel("Remove foxes.txt").ClickAsync();
+        await Expect(warning).ToBeVisibleAsync();
+        await page.GetByLabel("Undo removing foxes.txt").ClickAsync();
+        await Expect(warning).ToBeHiddenAsync();
+
+        // A change in another tab is noticed when this one gets the focus.
+        await page.APIRequest.PutAsync($"{page.Url}documents?name=foxes.txt", new() { Data = "Foxes hunt at dawn." });
+        await page.EvaluateAsync("dispatchEvent(new Event('focus'))");
+        await Expect(warning).ToBeVisibleAsync();
+        await Expect(page.Locator(".answered .outdated")).ToContainTextAsync("foxes.txt");
+        await Expect(answer).ToHaveTextAsync("At dusk [1].");
+    }
+
+    private static async Task AssertLongListAsync(IPage page)
+    {
+        foreach (var width in new[] { 1280, 360 })
+        {
+            await page.SetViewportSizeAsync(width, 640);
+            await page.Locator("#upload").ScrollIntoViewIfNeededAsync();
+            await page.SetInputFilesAsync("#files", Enumerable.Range(1, 19).Select(i =>
+                new FilePayload { Name = $"{width}-{i}.txt", Buffer = i == 9 ? [] : [.. "Owls hoot."u8], MimeType = "text/plain" }));
+            await Expect(page.Locator("#status")).ToContainTextAsync($"Stored {width}-19.txt");
+            await Expect(page.GetByText($"Cannot store {width}-9.txt")).ToBeInViewportAsync(new() { Ratio = 1 });
+
+            var stored = await page.Locator(StoredNames).AllInnerTextsAsync();
+            var button = page.GetByLabel($"Remove {width}-2.txt");
+            await button.ClickAsync(new() { Trial = true });
+            var box = (await button.BoundingBoxAsync())!;
+            for (var click = 0; click < 2; click++)
+            {
+                await page.Mouse.ClickAsync(box.X + (box.Width / 2), box.Y + (box.Height / 2));
+                await Expect(page.Locator("#status")).ToHaveTextAsync($"Removed {width}-2.txt.");
+            }
+
+            await Expect(page.Locator(StoredNames)).ToHaveTextAsync(stored.Except([$"{width}-2.txt"]));
+            await page.GetByLabel($"Undo removing {width}-2.txt").ClickAsync();
+            await Expect(page.Locator(StoredNames)).ToHaveTextAsync(stored);
+            Assert.Equal(width, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+        }
     }
 
     private static async Task<BackgroundProcess> OpenWebRagAsync(IPage page, string folder, string chatUrl)
