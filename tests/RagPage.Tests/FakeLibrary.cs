@@ -4,6 +4,7 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Reading;
+using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.RagPage.Tests;
 
@@ -14,18 +15,30 @@ internal sealed class FakeLibrary : ILibrary
     private readonly AsyncSignal _changed = new();
     private readonly ConcurrentDictionary<(string Source, string Path), string> _texts = [];
     private ImmutableArray<Source> _sources = [];
+    private ImmutableList<string> _notes = [];
 
     public ImmutableArray<Source> Sources => _sources;
 
     public string? ModelCommand => Model is null ? "rag --chat-url URL" : null;
 
-    public IndexingStatus Status { get; set; } = new(true, 0);
+    public IndexingStatus Status
+    {
+        get;
+        set
+        {
+            field = value;
+            _changed.Pulse();
+        }
+    } = new(true, 0);
 
     public ImmutableArray<FileUpdate> Updates { get; set; } = [];
 
     public Task Changed => _changed.Next;
 
-    public ConcurrentQueue<string> Notes { get; } = [];
+    public IReadOnlyCollection<string> Notes => _notes;
+
+    /// <summary>Every question that was asked, also automatically.</summary>
+    public ConcurrentQueue<string> Questions { get; } = [];
 
     public long Passages => _sources.Sum(s => s.Files.Sum(f => f.Passages)) + Notes.Count;
 
@@ -44,12 +57,16 @@ internal sealed class FakeLibrary : ILibrary
         {
             _texts[(id, path)] = text;
         }
-        var listed = files.Select(f =>
-            IsPicture(f.Path) ? new SourceFile(f.Path, 0, "no text in it") : new SourceFile(f.Path, Sentences(f.Text).Count, null));
+        var listed = files.Select(f => IsPicture(f.Path)
+            ? new SourceFile(f.Path, 0, "no text in it")
+            : new SourceFile(f.Path, Sentences(f.Text).Count, null) { Version = PassageStore.HashOf(f.Text)[..SourceFile.VersionLength] });
         var source = new Source(id, name, folder, IsTicked: true, [.. listed]);
         Set(_sources.RemoveAll(s => s.Id == id).Add(source));
         return source;
     }
+
+    /// <summary>Changes a file without telling the page.</summary>
+    public void Overwrite(string id, string path, string text) => _texts[(id, path)] = text;
 
     /// <summary>Replaces a source's only file, as the watcher would; null deletes it.</summary>
     public void Save(string id, string path, string? text)
@@ -80,14 +97,19 @@ internal sealed class FakeLibrary : ILibrary
             using var text = new StreamReader(file.Open());
             read.Add((file.Name, await text.ReadToEndAsync(ct)));
         }
-        return Add("dropped", "Dropped files", null, [.. read]);
+        return Drop(read);
     }
+
+    public Task RestoreAsync(IReadOnlyList<string> paths, IProgress<IndexingProgress>? progress, CancellationToken ct) =>
+        Task.FromResult(Drop(paths.Select(path => (path, _texts[("dropped", path)]))));
 
     public Task TickAsync(string source, bool isTicked, CancellationToken ct)
     {
         Set([.. _sources.Select(s => s.Id == source ? s with { IsTicked = isTicked } : s)]);
         return Task.CompletedTask;
     }
+
+    public void Exclude(string source, string path) => Set([.. _sources.Select(s => s.Id == source ? s with { Excluded = [path] } : s)]);
 
     public Task RefreshAsync(string source, IProgress<IndexingProgress>? progress, CancellationToken ct) => Task.CompletedTask;
 
@@ -101,6 +123,7 @@ internal sealed class FakeLibrary : ILibrary
 
     public Task<Answer> AskAsync(string question, CancellationToken ct)
     {
+        Questions.Enqueue(question);
         var words = question.Split([' ', '?', '<', '>', '='], StringSplitOptions.RemoveEmptyEntries)
             .Where(w => w.Length >= WordLengthMin)
             .ToList();
@@ -133,13 +156,28 @@ internal sealed class FakeLibrary : ILibrary
         return answer with { Context = Model is null ? context : context with { Passages = [passage], Prompt = [new("user", question)] } };
     }
 
-    public async Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct) =>
-        Model is null ? quoted : quoted with { Written = await Model(onText!, ct) };
+    public async Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct)
+    {
+        if (Model is null)
+        {
+            return quoted;
+        }
+        var written = await Model(onText!, ct);
+        return written.Length > 0 ? quoted with { Written = written } : quoted.WithNotice("The model wrote nothing.");
+    }
 
     public Task<NoteReceipt> AddNoteAsync(string sentence, CancellationToken ct)
     {
-        Notes.Enqueue(sentence);
+        ImmutableInterlocked.Update(ref _notes, notes => notes.Add(sentence));
+        _changed.Pulse();
         return Task.FromResult(new NoteReceipt(sentence, TimeSpan.FromMilliseconds(1.2), TimeSpan.FromMilliseconds(0.9)));
+    }
+
+    public Task RemoveNoteAsync(string sentence, CancellationToken ct)
+    {
+        ImmutableInterlocked.Update(ref _notes, notes => notes.Remove(sentence));
+        _changed.Pulse();
+        return Task.CompletedTask;
     }
 
     public Task<DocumentView?> OpenAsync(string source, string path, CancellationToken ct)
@@ -164,6 +202,12 @@ internal sealed class FakeLibrary : ILibrary
 
     private static List<string> Sentences(string text) =>
         [.. text.Split('\n').SelectMany(line => line.Split(". ")).Where(s => s.Length > 0)];
+
+    private Source Drop(IEnumerable<(string Path, string Text)> files)
+    {
+        var earlier = _sources.Where(s => s.Id == "dropped").SelectMany(s => s.Files).Select(f => (f.Path, _texts[("dropped", f.Path)]));
+        return Add("dropped", "Dropped files", null, [.. files.UnionBy(earlier, file => file.Item1).OrderBy(file => file.Item1)]);
+    }
 
     private void Set(ImmutableArray<Source> sources)
     {

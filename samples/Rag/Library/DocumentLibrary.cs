@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using System.Globalization;
 using MiniMilvus.Client;
 using MiniMilvus.Core.Concurrency;
@@ -30,17 +29,14 @@ internal sealed record LibraryOptions(
 /// <summary>The library on a MiniMilvus server. Questions, refreshes and watched edits run concurrently.</summary>
 internal sealed class DocumentLibrary : ILibrary, IDisposable
 {
-    public const int SentenceCharsMax = 4_000;
     private const int NotLoaded = 101;
-    private static readonly TimeSpan VisibleTimeMax = TimeSpan.FromSeconds(30);
 
     private readonly AsyncGate _changing = new();
     private readonly MilvusClient _client;
     private readonly PassageStore _store;
     private readonly PassageStore _byMeaning;
     private readonly MilvusCollection _collection;
-    private readonly PassageStore _outside;
-    private readonly PassageEmbedder _embedder;
+    private readonly TypedSentences _notes;
     private readonly Answerer _answerer;
     private readonly SourceList _sources;
     private readonly Indexer _indexer;
@@ -59,18 +55,20 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         _collection = client.GetCollection(options.Alias);
         _store = new PassageStore(_collection, hasWords) { IsServed = IsServed };
         _byMeaning = new PassageStore(_collection);
-        _outside = new PassageStore(outside.GetCollection(options.Alias));
-        _embedder = new PassageEmbedder(embedder, kept);
+        var passages = new PassageEmbedder(embedder, kept);
         _answerer = answerer;
         _sources = new SourceList(_store, embedder.Dimension);
-        _indexer = new Indexer(_store, _embedder, _sources, Scan, options.IsDiskFull);
-        _vectors = new VectorFront(_store, _embedder, _sources, options.IsDiskFull, _indexer.Updates.OnEmbedded);
+        _notes = new TypedSentences(_collection, _store, new(outside.GetCollection(options.Alias)), passages, _sources.Changed);
+        _indexer = new Indexer(_store, passages, _sources, Scan, options.IsDiskFull);
+        _vectors = new VectorFront(_store, passages, _sources, options.IsDiskFull, _indexer.Updates.OnEmbedded);
         _sync = new SourceSync(_sources, _indexer, _collection, options);
-        _dropped = new DroppedFolder(options.DroppedFolder);
+        _dropped = new DroppedFolder(options.DroppedFolder, options.IsDiskFull);
         _hasDocumentation = options.HasDocumentation && Directory.Exists(ProjectDocumentation.Folder);
     }
 
     public ImmutableArray<Source> Sources => _sources.All;
+
+    public IReadOnlyCollection<string> Notes => _notes.All;
 
     public Task Changed => _sources.Changed.Next;
 
@@ -100,6 +98,8 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         var target = await CarryOver.OpenAsync(new(client, options.Alias), kept, embedder, options.Refit, progress, ct);
         var library = new DocumentLibrary(options, client, outside, embedder, answerer, target.HasWords, kept);
         await library._sources.LoadAsync(ct);
+        await library._notes.LoadAsync(ct);
+        library._dropped.EmptyTrash(); // left by a crash
         return library;
     }
 
@@ -147,8 +147,12 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     /// <inheritdoc cref="SourceList.PinAsync"/>
     public Task PinAsync(IReadOnlyList<string> folders, CancellationToken connected) => _sources.PinAsync(folders, connected);
 
-    public Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct) =>
-        AddAsync(() => Task.FromResult(_sources.Describe(path)), progress, ct);
+    public async Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    {
+        var source = await AddAsync(() => Task.FromResult(_sources.Describe(path)), progress, ct);
+        await _vectors.CompleteAsync(id => id == source.Id, progress, ct);
+        return source;
+    }
 
     /// <summary>Adds and selects a file or folder for the next refresh, without waiting for indexing in progress.</summary>
     /// <returns>The id of the source.</returns>
@@ -163,20 +167,40 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         return description.Id;
     }
 
-    public Task<Source> AddFilesAsync(IReadOnlyList<DroppedFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    public async Task<Source> AddFilesAsync(IReadOnlyList<DroppedFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        return AddAsync(CopyAsync, progress, ct);
+        var rejected = new List<string>();
+        var source = await AddAsync(CopyAsync, progress, ct);
+        if (rejected.Count > 0)
+        {
+            throw MiniMilvusException.Invalid($"Not replaced, so the earlier version stays: {string.Join("; ", rejected)}");
+        }
+        await _vectors.CompleteAsync(id => id == source.Id, progress, ct);
+        return source;
 
         async Task<SourceDescription> CopyAsync()
         {
-            var added = (await _dropped.AddAsync(files, ct)).ConvertAll(path => new DocumentId(DroppedFolder.Id, path));
+            var paths = await _dropped.AddAsync(files, (path, reason) => rejected.Add($"{path} ({reason})"), ct);
+            var added = paths.ConvertAll(path => new DocumentId(DroppedFolder.Id, path));
             var subject = added is [var only] ? FollowUp.NameOf(only) : "";
             _lastDrop = new(subject, [], []) { Documents = [.. added.Take(Conversation.DocumentsMax)], Drop = Guid.NewGuid() };
-            return _sources.Find(DroppedFolder.Id) ?? new(DroppedFolder.Id, DroppedFolder.Name, null, true, _sources.NextNumber, []);
+            return DescribeDropped();
         }
     }
 
-    public Task TickAsync(string source, bool isTicked, CancellationToken ct) => _sources.TickAsync(Require(source).Id, isTicked, ct);
+    public Task RestoreAsync(IReadOnlyList<string> paths, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    {
+        return AddAsync(MoveBackAsync, progress, ct);
+
+        Task<SourceDescription> MoveBackAsync()
+        {
+            _dropped.Restore(paths);
+            return Task.FromResult(DescribeDropped());
+        }
+    }
+
+    public Task TickAsync(string source, bool isTicked, CancellationToken ct) =>
+        isTicked ? _sources.TickAsync(Require(source).Id, true, ct) : _sources.ExcludeAsync(Require(source).Id, ct);
 
     /// <summary>Selects exactly these sources.</summary>
     public async Task TickOnlyAsync(IReadOnlyCollection<string> sources, CancellationToken ct)
@@ -213,7 +237,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         await _sources.RemoveAsync(source, ct);
         if (source == DroppedFolder.Id)
         {
-            _dropped.Clear();
+            _dropped.Remove(path: null);
         }
         if (_sources.Find(ProjectDocumentation.Id) is { IsTicked: false } documentation && _sources.All.Length == 1)
         {
@@ -250,15 +274,23 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     {
         // Read before the search: a file that is finished in the meantime may have been missed.
         var (pending, vectors) = (scope.Ids.Sum(id => _sources.FilesOf(id)?.Pending ?? 0), scope.Status.PendingVectors);
-        var (answer, _) = await WhenLoadedAsync(() => _answerer.QuoteAsync(question, earlier, _store, scope.Ids, ct, scope.Files), ct);
-        return answer.WithNotice(pending switch
+        var store = StoreOf(scope);
+        var (answer, _) = await WhenLoadedAsync(() => _answerer.QuoteAsync(question, earlier, store, scope.Ids, ct, scope.Files), ct);
+        var notice = pending switch
         {
             0 when vectors > 0 => "Files are still being indexed: some passages are found only by keyword.",
             0 => null,
             1 => "1 file is still being indexed.",
             _ => string.Create(CultureInfo.InvariantCulture, $"{pending:N0} files are still being indexed."),
-        });
+        };
+        return answer.WithNotice(notice) with { IndexingNotice = notice };
     }
+
+    private PassageStore StoreOf(Scope scope) => new(_collection, _store.HasWords)
+    {
+        Restriction = scope.Restriction,
+        IsServed = (source, path) => scope.Includes(source, path) && IsServed(source, path),
+    };
 
     /// <summary>As <see cref="ILibrary.AskAsync"/>, with all sentences that were considered, best first.</summary>
     /// <param name="byMeaning">Use vector search only.</param>
@@ -273,7 +305,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     /// <summary>The best passages in a scope, best first.</summary>
     public Task<IReadOnlyList<StoredPassage>> SearchAsync(
         Scope scope, string query, int limit, CancellationToken ct, string? condition = null, Action<string>? onKeywordsOnly = null) =>
-        WhenLoadedAsync(() => _answerer.SearchAsync(query, _store, scope.SearchedIds, limit, ct, condition, onKeywordsOnly), ct);
+        WhenLoadedAsync(() => _answerer.SearchAsync(query, StoreOf(scope), scope.SearchedIds, limit, ct, condition, onKeywordsOnly), ct);
 
     public Task<T> QueryFilesAsync<T>(Func<FileQueries, Task<T>> query, CancellationToken ct) =>
         WhenLoadedAsync(() => query(new FileQueries(_store)), ct);
@@ -292,28 +324,9 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         }
     }
 
-    public async Task<NoteReceipt> AddNoteAsync(string sentence, CancellationToken ct)
-    {
-        sentence = sentence.Trim();
-        if (sentence.Length is 0 or > SentenceCharsMax)
-        {
-            throw MiniMilvusException.Invalid($"A sentence needs 1 to {SentenceCharsMax:N0} characters; found {sentence.Length:N0}.");
-        }
-        var note = (await _embedder.EmbedAsync([CarryOver.Note(sentence)], ct))[0];
-        // Open the second connection now, so that the time to the first hit excludes connecting.
-        await _outside.SearchAsync(note.Vector, [], 1, ct, ConsistencyLevel.Eventually);
-        var start = Stopwatch.GetTimestamp();
-        var id = await _store.WriteNoteAsync(note, ct);
-        var acknowledged = Stopwatch.GetTimestamp();
-        while (!(await _outside.SearchAsync(note.Vector, [], 3, ct, ConsistencyLevel.Eventually)).Any(p => p.Id == id))
-        {
-            if (Stopwatch.GetElapsedTime(acknowledged) > VisibleTimeMax)
-            {
-                throw new TimeoutException($"The sentence was acknowledged, but not found within {VisibleTimeMax.TotalSeconds:F0} s.");
-            }
-        }
-        return new NoteReceipt(sentence, Stopwatch.GetElapsedTime(start, acknowledged), Stopwatch.GetElapsedTime(acknowledged));
-    }
+    public Task<NoteReceipt> AddNoteAsync(string sentence, CancellationToken ct) => _notes.AddAsync(sentence, ct);
+
+    public Task RemoveNoteAsync(string sentence, CancellationToken ct) => _notes.RemoveAsync(sentence, ct);
 
     public async Task<DocumentView?> OpenAsync(string source, string path, CancellationToken ct)
     {
@@ -346,26 +359,29 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     /// <summary>Drops the library's collections and its alias.</summary>
     public Task DropAsync(CancellationToken ct) => new CollectionVersions(_client, _collection.Name).DropAllAsync(ct);
 
-    public void Dispose() => _sync.Dispose();
+    public void Dispose()
+    {
+        _sync.Dispose();
+        _dropped.EmptyTrash();
+    }
 
+    /// <summary>Returns when the source is searchable by keyword.</summary>
     private async Task<Source> AddAsync(Func<Task<SourceDescription>> describe, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        Source source;
-        using (await _changing.EnterAsync(ct))
+        using var _ = await _changing.EnterAsync(ct);
+        var (description, isFirst) = (await describe(), !HasOwnFiles);
+        // Listed first, so that an interrupted source is searchable and is resumed at the next start.
+        await ListAsync(description, ct);
+        await RefreshAsync(description.Id, progress, ct);
+        if (isFirst)
         {
-            var (description, isFirst) = (await describe(), !HasOwnFiles);
-            // Listed first, so that an interrupted source is searchable and is resumed at the next start.
-            await ListAsync(description, ct);
-            await RefreshAsync(description.Id, progress, ct);
-            if (isFirst)
-            {
-                await _sources.TickAsync(ProjectDocumentation.Id, false, ct);
-            }
-            source = _sources.All.First(s => s.Id == description.Id);
+            await _sources.TickAsync(ProjectDocumentation.Id, false, ct);
         }
-        await _vectors.CompleteAsync(id => id == source.Id, progress, ct);
-        return source;
+        return _sources.All.First(s => s.Id == description.Id);
     }
+
+    private SourceDescription DescribeDropped() =>
+        _sources.Find(DroppedFolder.Id) ?? new(DroppedFolder.Id, DroppedFolder.Name, null, true, _sources.NextNumber, []);
 
     private async Task ListAsync(SourceDescription description, CancellationToken ct)
     {

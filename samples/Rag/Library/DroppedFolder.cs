@@ -1,16 +1,22 @@
+using MiniMilvus.Core.Errors;
+
 namespace MiniMilvus.Rag.Library;
 
 /// <summary>Copies of the files that were dropped on the page. A browser does not reveal their original paths.</summary>
-internal sealed class DroppedFolder(string root)
+internal sealed class DroppedFolder(string root, Func<bool> isDiskFull)
 {
     public const string Id = "dropped";
     public const string Name = "Dropped files";
 
-    public IReadOnlyList<FoundFile> Files() => Directory.Exists(root) ? FolderScan.Find(root) : [];
+    /// <summary>Holds removed files, so that a removal can be undone. No dropped name starts with a dot.</summary>
+    private const string Trash = ".removed/";
 
-    /// <summary>Copies the files of one drop. Each replaces an earlier file of the same name.</summary>
+    public IReadOnlyList<FoundFile> Files() => Directory.Exists(root) ? [.. FolderScan.Find(root).Where(file => file.Path != Trash)] : [];
+
+    /// <summary>Copies the files of one drop. Each replaces an earlier file of the same name, unless only that one can be read.</summary>
+    /// <param name="onRejected">Receives the path of each such file, and the reason.</param>
     /// <returns>The paths of the copies within the source.</returns>
-    public async Task<List<string>> AddAsync(IReadOnlyList<DroppedFile> files, CancellationToken ct)
+    public async Task<List<string>> AddAsync(IReadOnlyList<DroppedFile> files, Action<string, string> onRejected, CancellationToken ct)
     {
         // Some file systems ignore case.
         var (paths, taken) = (new List<string>(), new HashSet<string>(StringComparer.OrdinalIgnoreCase));
@@ -29,33 +35,79 @@ internal sealed class DroppedFolder(string root)
             {
                 await content.CopyToAsync(copy, ct);
             }
+            var relative = FolderScan.Relative(root, path);
+            if (File.Exists(path) && (isDiskFull() ? SkippedFiles.DiskFull : ProblemOf(relative, path + "~")) is { } problem
+                && ProblemOf(relative, path) is null)
+            {
+                File.Delete(path + "~");
+                onRejected(relative, problem);
+                continue;
+            }
             File.Move(path + "~", path, overwrite: true);
-            paths.Add(unique.Replace('\\', '/'));
+            paths.Add(relative);
         }
         return paths;
     }
 
-    /// <summary>Deletes a listed file or skipped folder. Any other path is ignored.</summary>
-    public void Remove(string path)
+    /// <summary>Moves a listed file or skipped folder to the trash. Any other path is ignored.</summary>
+    /// <param name="path">Null for all files.</param>
+    public void Remove(string? path)
     {
-        var full = Files().FirstOrDefault(file => file.Path == path)?.FullPath;
-        if (Directory.Exists(full))
+        foreach (var file in Files().Where(file => path is null || file.Path == path))
         {
-            Directory.Delete(full, recursive: true);
+            var target = Path.Join(root, Trash, file.Path);
+            Delete(target);
+            Move(file.FullPath, target);
         }
-        else if (full is not null)
+        if (path is null && Directory.Exists(root))
         {
-            File.Delete(full);
+            // These are empty now. The root stays, with its permissions.
+            Directory.GetDirectories(root).Where(folder => Path.GetFileName(folder) + '/' != Trash).ToList().ForEach(Delete);
         }
     }
 
-    public void Clear()
+    /// <summary>Moves files back from the trash. A file that has been dropped again in the meantime stays as it is.</summary>
+    public void Restore(IEnumerable<string> paths)
     {
-        if (Directory.Exists(root))
+        var missing = paths.Select(SafeName).Distinct().Where(path => !Path.Exists(Path.Join(root, path))).ToList();
+        if (missing.Find(path => !Path.Exists(Path.Join(root, Trash, path))) is { } lost)
         {
-            // The folder itself stays, with its permissions.
-            Array.ForEach(Directory.GetDirectories(root), folder => Directory.Delete(folder, recursive: true));
-            Array.ForEach(Directory.GetFiles(root), File.Delete);
+            throw MiniMilvusException.Invalid($"{lost} cannot be restored: removed files are kept only until the program exits.");
+        }
+        missing.ForEach(path => Move(Path.Join(root, Trash, path), Path.Join(root, path)));
+    }
+
+    public void EmptyTrash() => Delete(Path.Join(root, Trash));
+
+    /// <summary>Why a copy would not be indexed under this name, or null.</summary>
+    private static string? ProblemOf(string name, string fullPath)
+    {
+        var found = FolderScan.Find(fullPath)[0] with { Path = name };
+        if (found.SkippedBecause is not null)
+        {
+            return found.SkippedBecause;
+        }
+        var content = FileContent.Read(found);
+        return content.Exclusion ?? FileContent.RejectionOf(name, content.Bytes);
+    }
+
+    /// <summary>Moves a file or a folder.</summary>
+    private static void Move(string from, string to)
+    {
+        to = Path.TrimEndingDirectorySeparator(to);
+        Directory.CreateDirectory(Path.GetDirectoryName(to)!);
+        Directory.Move(from, to);
+    }
+
+    private static void Delete(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            Directory.Delete(path, recursive: true);
+        }
+        else if (File.Exists(path))
+        {
+            File.Delete(path);
         }
     }
 

@@ -47,16 +47,19 @@ internal sealed record FileContent(string Name, byte[] Bytes, FileStamp? Stamp, 
         };
     }
 
-    public static bool IsRejected(string name, byte[] bytes)
+    public static bool IsRejected(string name, byte[] bytes) => RejectionOf(name, bytes) is not null;
+
+    /// <summary>Why the readers cannot read these bytes, or null.</summary>
+    public static string? RejectionOf(string name, byte[] bytes)
     {
         try
         {
             DocumentReader.Read(name, bytes);
-            return false;
+            return null;
         }
-        catch (UnreadableFileException)
+        catch (UnreadableFileException e)
         {
-            return true;
+            return e.Message;
         }
     }
 

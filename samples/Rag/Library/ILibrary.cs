@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Reading;
 
@@ -15,7 +16,10 @@ internal interface ILibrary
     /// <summary>What is stored, in the order in which it was added; the project's own documentation comes last.</summary>
     ImmutableArray<Source> Sources { get; }
 
-    /// <summary>Pulses (completes once) when <see cref="Sources"/> or <see cref="Updates"/> changes.</summary>
+    /// <summary>The typed sentences. Every question about the selection searches them.</summary>
+    IReadOnlyCollection<string> Notes { get; }
+
+    /// <summary>Pulses (completes once) when <see cref="Sources"/>, <see cref="Notes"/> or <see cref="Updates"/> changes.</summary>
     Task Changed { get; }
 
     IndexingStatus Status { get; }
@@ -32,10 +36,16 @@ internal interface ILibrary
     /// </summary>
     Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct);
 
-    /// <summary>Copies dropped files to the data folder and indexes them. Each replaces an earlier file of the same name.</summary>
+    /// <summary>
+    /// Copies dropped files to the data folder and indexes them. Each replaces an earlier file of the same name. If a replacement cannot
+    /// be read, the earlier file stays, and the call fails after it has indexed the others.
+    /// </summary>
     Task<Source> AddFilesAsync(IReadOnlyList<DroppedFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct);
 
-    /// <summary>Whether questions are asked of a source. Its passages stay stored either way.</summary>
+    /// <summary>Undoes the removal of dropped files. Their copies are kept until the program exits.</summary>
+    Task RestoreAsync(IReadOnlyList<string> paths, IProgress<IndexingProgress>? progress, CancellationToken ct);
+
+    /// <summary>Whether questions are asked of a source, also if it is inside another. Its passages stay stored either way.</summary>
     Task TickAsync(string source, bool isTicked, CancellationToken ct);
 
     /// <summary>Synchronizes a source with its files. Returns when they are searchable by keyword; their vectors follow.</summary>
@@ -59,6 +69,8 @@ internal interface ILibrary
     /// <summary>Adds a typed sentence; the next question finds it.</summary>
     Task<NoteReceipt> AddNoteAsync(string sentence, CancellationToken ct);
 
+    Task RemoveNoteAsync(string sentence, CancellationToken ct);
+
     /// <summary>A document as text for reading, where <see cref="Quote.Start"/> counts; null when it is gone.</summary>
     Task<DocumentView?> OpenAsync(string source, string path, CancellationToken ct);
 }
@@ -69,10 +81,20 @@ internal interface ILibrary
 internal sealed record Source(string Id, string Name, string? Folder, bool IsTicked, ImmutableArray<SourceFile> Files)
 {
     public ImmutableArray<SkippedGroup> Skipped => SkippedFiles.Group(this);
+
+    /// <summary>The relative paths of the sources inside this one that the user has unticked.</summary>
+    public ImmutableArray<string> Excluded { get; init; } = [];
 }
 
 /// <param name="SkippedBecause">Why the file was not read, or null. If it has passages, they are from its previous version.</param>
-internal sealed record SourceFile(string Path, int Passages, string? SkippedBecause, string? Warning = null);
+internal sealed record SourceFile(string Path, int Passages, string? SkippedBecause, string? Warning = null)
+{
+    public const int VersionLength = 8;
+
+    /// <summary>The start of the stored content's hash. Null if nothing is stored, and empty while a write is in progress.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Version { get; init; }
+}
 
 /// <param name="IsComplete">Every selected source has been scanned, no change is waiting, and every passage has its vector.</param>
 /// <param name="PendingFiles">Files whose current text is not searchable yet.</param>
@@ -120,6 +142,9 @@ internal sealed record Answer(
     public bool IsUnsure { get; init; }
 
     public AnswerContext? Context { get; init; }
+
+    /// <summary>The sentence of <see cref="Notice"/> that applies only until indexing is complete, or null.</summary>
+    public string? IndexingNotice { get; init; }
 
     /// <summary>In a conversation, the model decides whether it knows. An unsure quote then stays only if the model cites it.</summary>
     public Answer WithWritten(string text)

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using MiniMilvus.Client;
 using MiniMilvus.Rag.Answering;
+using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Library;
 
@@ -9,6 +11,10 @@ namespace MiniMilvus.Rag.Library;
 /// </summary>
 internal sealed class Scope(IReadOnlyList<string> folders, SourceList sources, SourceSync sync, UpdateLog updates)
 {
+    /// <summary>The unticked files and folders inside sources. A caller that names its folders sees them whole.</summary>
+    private readonly List<DocumentId> _excluded =
+        folders.Count > 0 ? [] : [.. sources.Ticked.SelectMany(id => sources.ExcludedFrom(id), (id, path) => new DocumentId(id, path))];
+
     public bool IsSelection => folders.Count == 0;
 
     public ImmutableArray<string> Ids { get; } = [.. folders.Count == 0 ? sources.Ticked : folders.Select(SourceList.IdOf).Distinct()];
@@ -16,7 +22,13 @@ internal sealed class Scope(IReadOnlyList<string> folders, SourceList sources, S
     /// <summary>The values of the source column that a query may match. Typed sentences have the empty one.</summary>
     public ImmutableArray<string> SearchedIds => IsSelection ? Ids.Add("") : Ids;
 
-    public ImmutableArray<Source> Sources => sources.All.RemoveAll(s => !Ids.Contains(s.Id));
+    /// <summary>Appended to a filter, this leaves out the excluded paths. "0" is the character after "/".</summary>
+    public string Restriction => string.Concat(_excluded.Select(e =>
+        $" and not ({PassageSchema.Source} == {Filter.Quote(e.Source)} and ({PassageSchema.Path} == {Filter.Quote(e.Path)}"
+        + $" or ({PassageSchema.Path} > {Filter.Quote(e.Path + "/")} and {PassageSchema.Path} < {Filter.Quote(e.Path + "0")})))"));
+
+    public ImmutableArray<Source> Sources =>
+        [.. sources.All.Where(s => Ids.Contains(s.Id)).Select(s => s with { Files = s.Files.RemoveAll(f => !Includes(s.Id, f.Path)) })];
 
     public IndexingStatus Status => sync.StatusOf(Ids);
 
@@ -27,13 +39,19 @@ internal sealed class Scope(IReadOnlyList<string> folders, SourceList sources, S
         from id in Ids
         let files = sources.FilesOf(id)
         from file in files?.Within("") ?? []
-        where file.Passages > 0 && !files!.Served.IsWithdrawn(file.Path)
+        where file.Passages > 0 && !files!.Served.IsWithdrawn(file.Path) && Includes(id, file.Path)
         orderby file.Modified descending
         select new DocumentId(id, file.Path);
 
+    /// <summary>False for a file at or below an excluded path.</summary>
+    public bool Includes(string source, string path) =>
+        !_excluded.Exists(e => e.Source == source && $"{path}/".StartsWith($"{e.Path}/", StringComparison.Ordinal));
+
     /// <summary>Those of the documents that are in this scope or, if there are none, the most recently changed files.</summary>
-    public List<DocumentId> OrNewest(IEnumerable<DocumentId> documents) =>
-        documents.Where(file => Ids.Contains(file.Source) && sources.FilesOf(file.Source)?[file.Path].Passages > 0).ToList() is [_, ..] kept
-            ? kept
-            : [.. Files.Take(3)];
+    public List<DocumentId> OrNewest(IEnumerable<DocumentId> documents)
+    {
+        var kept = documents.Where(file => Ids.Contains(file.Source) && Includes(file.Source, file.Path))
+            .Where(file => sources.FilesOf(file.Source)?[file.Path].Passages > 0).ToList();
+        return kept.Count > 0 ? kept : [.. Files.Take(3)];
+    }
 }

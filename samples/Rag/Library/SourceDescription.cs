@@ -13,6 +13,12 @@ internal sealed record SourceDescription(
     /// <summary>When the source was first scanned.</summary>
     public DateTime? Since { get; init; }
 
+    /// <summary>
+    /// The user has unticked this source, so a source that contains it leaves out its files too. A source that a later start merely
+    /// did not name is unticked, but not excluded.
+    /// </summary>
+    public bool IsExcluded { get; init; }
+
     /// <summary>Shortened where a folder has very many files that are not read.</summary>
     public string Encode()
     {

@@ -57,8 +57,12 @@ internal sealed class SourceFiles
     public ImmutableArray<SourceFile> All()
     {
         using var scope = _lock.EnterScope();
-        return _all ??= [.. _byPath.Select(f => new SourceFile(f.Path, Served.IsWithdrawn(f.Path) ? 0 : f.Passages, f.Problem, f.Warning))
-            .Where(f => f.Passages > 0 || f.SkippedBecause is not null)];
+        return _all ??= [.. _byPath.Select(Describe).Where(f => f.Passages > 0 || f.SkippedBecause is not null)];
+
+        SourceFile Describe(IndexedFile f) => new(f.Path, Served.IsWithdrawn(f.Path) ? 0 : f.Passages, f.Problem, f.Warning)
+        {
+            Version = f.Hash?[..Math.Min(f.Hash.Length, SourceFile.VersionLength)],
+        };
     }
 
     /// <summary>Notes that this file or folder may have changed, and that the indexer will not read it at once.</summary>

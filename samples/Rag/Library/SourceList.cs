@@ -20,7 +20,10 @@ internal sealed class SourceList(PassageStore store, int dimension)
 
     public ImmutableArray<Source> All => [.. _sources.Values
         .OrderBy(s => s.Description.Id == ProjectDocumentation.Id).ThenBy(s => s.Description.Added)
-        .Select(s => new Source(s.Description.Id, s.Description.Name, s.Description.Folder, s.Description.IsTicked, s.Files.All()))];
+        .Select(s => new Source(s.Description.Id, s.Description.Name, s.Description.Folder, s.Description.IsTicked, s.Files.All())
+        {
+            Excluded = ExcludedFrom(s.Description.Id),
+        })];
 
     public IEnumerable<string> Ticked => _sources.Where(s => s.Value.Description.IsTicked).Select(s => s.Key);
 
@@ -31,6 +34,16 @@ internal sealed class SourceList(PassageStore store, int dimension)
     public SourceDescription? Find(string id) => _sources.GetValueOrDefault(id).Description;
 
     public SourceFiles? FilesOf(string id) => _sources.GetValueOrDefault(id).Files;
+
+    /// <inheritdoc cref="Source.Excluded"/>
+    public ImmutableArray<string> ExcludedFrom(string id) => Find(id)?.Folder is not { } outer ? [] :
+    [
+        .. from source in _sources.Values
+           where source.Description is { IsExcluded: true, Folder: not null }
+           let path = FolderScan.Relative(outer, source.Description.Folder!)
+           where path.Split('/')[0] is not ("." or "..") && !Path.IsPathRooted(path)
+           select path,
+    ];
 
     public long NextNumber => _sources.Values.Select(s => s.Description.Added).DefaultIfEmpty().Max() + 1;
 
@@ -85,7 +98,11 @@ internal sealed class SourceList(PassageStore store, int dimension)
         ChangeAsync(description.Id, known => known ?? description, ct);
 
     public Task TickAsync(string id, bool isTicked, CancellationToken ct) =>
-        ChangeAsync(id, known => known is null ? null : known with { IsTicked = isTicked }, ct);
+        ChangeAsync(id, known => known is null ? null : known with { IsTicked = isTicked, IsExcluded = known.IsExcluded && !isTicked }, ct);
+
+    /// <inheritdoc cref="SourceDescription.IsExcluded"/>
+    public Task ExcludeAsync(string id, CancellationToken ct) =>
+        ChangeAsync(id, known => known is null ? null : known with { IsTicked = false, IsExcluded = true }, ct);
 
     public Task SaveSkippedAsync(string id, CancellationToken ct) => ChangeAsync(id, known => known is null ? null : known with
     {

@@ -55,7 +55,7 @@ internal sealed record FileFilter(
     private string PathAndDateConditions(Scope scope)
     {
         var sources = scope.Sources.Select(s => $"({PassageSchema.Source} == {Filter.Quote(s.Id)}{PathCondition(s)})");
-        List<string> conditions = [$"({string.Join(" or ", sources.DefaultIfEmpty($"{PassageSchema.Ordinal} < 0"))})"];
+        List<string> conditions = [$"({string.Join(" or ", sources.DefaultIfEmpty($"{PassageSchema.Ordinal} < 0"))}){scope.Restriction}"];
         if (ModifiedAfter is { Length: > 0 })
         {
             conditions.Add($"{PassageSchema.Modified} >= {SecondsOf("modifiedAfter", ModifiedAfter)}");

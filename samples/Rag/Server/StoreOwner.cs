@@ -87,6 +87,11 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
         api.Map<string>("ask", async (scope, question) => await library.AskAsync(question, scope, ct));
         api.MapChat();
         api.Map<string>("note", async (_, sentence) => await library.AddNoteAsync(sentence, ct));
+        api.Map<string>("remove-note", async (_, sentence) =>
+        {
+            await library.RemoveNoteAsync(sentence, ct);
+            return sentence;
+        });
         api.Map<SearchTool>("search", (scope, search) => search.RunAsync(library, scope, ct));
         api.Map<ReadTool>("read", (scope, read) => read.RunAsync(library, scope, ct));
         api.Map<ListTool>("list", (scope, list) => list.RunAsync(library, scope, ct));

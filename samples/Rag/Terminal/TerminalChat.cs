@@ -8,7 +8,7 @@ namespace MiniMilvus.Rag.Terminal;
 /// <summary>Answers the question of <c>--ask</c>, or questions from the terminal.</summary>
 internal sealed class TerminalChat(RagOptions options, IScreen screen, SharedStore store)
 {
-    private const string NewConversation = "/new";
+    private const string NewConversation = "/new", Remove = "/remove ";
 
     private Conversation? _conversation;
 
@@ -22,7 +22,9 @@ internal sealed class TerminalChat(RagOptions options, IScreen screen, SharedSto
         }
         var keepsPage = options.PagePort is not null && !Console.IsInputRedirected;
         var exit = keepsPage ? "Ctrl+C" : "an empty line";
-        screen.Info($"Ask a question. '+ some sentence' adds a sentence, {NewConversation} forgets the subject, {exit} exits.");
+        screen.Info(
+            $"Ask a question. '+ some sentence' adds a sentence, '{Remove}some sentence' removes it, "
+            + $"{NewConversation} forgets the subject, {exit} exits.");
         var line = screen.Prompt();
         if (line is null && options.PagePort is not null)
         {
@@ -37,17 +39,25 @@ internal sealed class TerminalChat(RagOptions options, IScreen screen, SharedSto
                 {
                     _conversation = null;
                 }
-                else if (asked is [not '+', ..])
-                {
-                    await AskAsync(asked, folders: [], ct);
-                }
-                else if (asked is ['+', .. var rest] && rest.Trim() is { Length: > 0 } sentence)
+                else if (SentenceOf(asked) is { } sentence)
                 {
                     screen.Show(await store.CallAsync<NoteReceipt>("note", folders: [], sentence, ct));
+                }
+                else if (asked.StartsWith(Remove, StringComparison.Ordinal))
+                {
+                    await store.CallAsync<string>("remove-note", folders: [], asked[Remove.Length..].Trim(), ct);
+                    screen.Info("The sentence is removed.");
+                }
+                else if (asked is not ("" or "+"))
+                {
+                    await AskAsync(asked, folders: [], ct);
                 }
             });
         }
     }
+
+    /// <summary>The sentence that a line adds, or null. The plus needs a space, because a question may start with "+44".</summary>
+    public static string? SentenceOf(string line) => line is ['+', ' ' or '\t', .. var rest] ? rest.Trim() : null;
 
     private async Task AskAsync(string question, IReadOnlyList<string> folders, CancellationToken ct)
     {

@@ -23,14 +23,56 @@ public sealed class DropTests(LibraryServer server) : IClassFixture<LibraryServe
         _model.Dispose();
     }
 
-    [Theory, InlineData("The wifi password is maple77."), InlineData("Something else entirely."), InlineData("")]
+    [Theory, InlineData("The wifi password is maple77."), InlineData("Something else entirely.")]
     public async Task Name_that_is_dropped_again_replaces_its_file_and_is_reported_as_an_update(string text)
     {
         await DropAsync(("wifi.txt", "The wifi password is tulip42."));
         await DropAsync(("wifi.txt", text));
         Assert.Equal(["wifi.txt"], Paths);
-        Assert.Equal(text, await TextAsync("wifi.txt") ?? "");
-        Assert.Equal([("wifi.txt", 1), ("wifi.txt", text == "" ? 0 : 1)], _library.Updates.Select(u => (u.Path, u.Passages)));
+        Assert.Equal(text, await TextAsync("wifi.txt"));
+        Assert.Equal([("wifi.txt", 1), ("wifi.txt", 1)], _library.Updates.Select(u => (u.Path, u.Passages)));
+    }
+
+    [Theory, InlineData(0), InlineData(200)]
+    public async Task Truncated_file_does_not_replace_a_readable_one_and_the_others_are_indexed(int length)
+    {
+        var pdf = await File.ReadAllBytesAsync(
+            Path.Combine(RagOptions.Checkout!, "samples/Rag/Evaluation/collections/bakery/cake_order_terms.pdf"));
+        await _library.AddFilesAsync([new("terms.pdf", () => new MemoryStream(pdf))], null, default);
+        var text = await TextAsync("terms.pdf");
+        DroppedFile[] files = [new("terms.pdf", () => new MemoryStream(pdf[..length])), new("a.txt", () => new MemoryStream([65, 46]))];
+
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => _library.AddFilesAsync(files, null, default));
+
+        Assert.StartsWith("Not replaced, so the earlier version stays: terms.pdf (", error.Message, StringComparison.Ordinal);
+        await _library.RefreshAsync(null, default);
+        Assert.Equal(["a.txt", "terms.pdf"], Paths);
+        Assert.NotNull(text);
+        Assert.Equal(text, await TextAsync("terms.pdf"));
+    }
+
+    [Fact]
+    public async Task Removed_files_can_be_restored_until_the_library_is_closed()
+    {
+        await DropAsync(("a.txt", "A parrot."), ("b/b.txt", "A wombat."), ("obj/c.txt", "A walrus."));
+        var version = _library.Sources[0].Files[0].Version;
+        await _library.RemoveAsync(DroppedFolder.Id, "a.txt", default);
+        await _library.RemoveAsync(DroppedFolder.Id, default);
+        await _library.RestoreAsync(["b/b.txt", "obj/"], null, default);
+        Assert.Equal(["b/b.txt", "obj/"], Paths);
+        await _library.RestoreAsync(["a.txt"], null, default);
+        Assert.Equal(("A parrot.", version), (await TextAsync("a.txt"), _library.Sources[0].Files[0].Version));
+
+        await _library.RemoveAsync(DroppedFolder.Id, "a.txt", default);
+        await DropAsync(("a.txt", "A badger."));
+        await _library.RestoreAsync(["a.txt"], null, default);
+        Assert.Equal("A badger.", await TextAsync("a.txt"));
+        Assert.NotEqual(version, _library.Sources[0].Files[0].Version);
+
+        await _library.RemoveAsync(DroppedFolder.Id, default);
+        _library.Dispose();
+        Assert.Empty(Directory.GetFileSystemEntries(Path.Combine(server.FolderOf(_alias), "dropped")));
+        await Assert.ThrowsAsync<MiniMilvusException>(() => _library.RestoreAsync(["a.txt"], null, default));
     }
 
     [Fact]

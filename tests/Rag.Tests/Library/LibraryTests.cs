@@ -121,7 +121,24 @@ public sealed class LibraryTests(LibraryServer server) : IClassFixture<LibrarySe
         };
         await library.AddFolderAsync(folder, null, default);
         Assert.Equal("2 files are still being indexed.", meanwhile?.Notice);
+        Assert.Equal(meanwhile?.Notice, meanwhile?.IndexingNotice);
         Assert.Null((await library.AskAsync("What is green?", default)).Notice);
+    }
+
+    [Fact]
+    public async Task Typed_sentence_is_listed_after_a_restart_and_is_not_quoted_once_it_is_removed()
+    {
+        using (var first = await server.OpenAsync(_alias))
+        {
+            await first.AddNoteAsync("The zorblatt is green.", default);
+            await first.AddNoteAsync("Oars are ash.", default);
+        }
+        using var library = await server.OpenAsync(_alias);
+        Assert.Equal(["Oars are ash.", "The zorblatt is green."], library.Notes);
+        await library.RemoveNoteAsync("The zorblatt is green.", default);
+        Assert.Equal(["Oars are ash."], library.Notes);
+        Assert.Equal("Oars are ash.", await FirstQuoteAsync(library, "What color is the zorblatt?"));
+        await Assert.ThrowsAsync<MiniMilvusException>(() => library.RemoveNoteAsync("Oars", default));
     }
 
     private static async Task<string> FirstQuoteAsync(DocumentLibrary library, string question) =>

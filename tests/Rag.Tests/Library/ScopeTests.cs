@@ -13,7 +13,8 @@ public sealed class ScopeTests(LibraryServer server) : IClassFixture<LibraryServ
         var (parent, work) = (server.Write(_alias, ("all/a.md", "A red boat.")), server.Write(_alias, ("all/job/a.md", "A blue boat.")));
         using var library = await server.OpenAsync(_alias);
         await library.AddFolderAsync(parent, null, default);
-        await library.TickAsync((await library.AddFolderAsync(work, null, default)).Id, false, default);
+        await library.AddFolderAsync(work, null, default);
+        await library.TickOnlyAsync([SourceList.IdOf(parent)], default);
         await library.AddFilesAsync([new DroppedFile("a.txt", () => new MemoryStream("A green boat."u8.ToArray()))], null, default);
         await library.AddNoteAsync("A gray boat.", default);
 
@@ -24,6 +25,30 @@ public sealed class ScopeTests(LibraryServer server) : IClassFixture<LibraryServ
 
         await library.ListFolderAsync(server.Write(_alias, ("unread/a.md", "A boat.")), default);
         Assert.Equal((false, true), (library.Status.IsComplete, library.ScopeOf([work]).Status.IsComplete));
+    }
+
+    /// <summary>The inner folder has more and better hits than a search fetches.</summary>
+    [Fact]
+    public async Task Unticked_folder_is_left_out_of_the_folder_that_contains_it_until_it_is_ticked_again()
+    {
+        var parent = server.Write(_alias, ("all/jobs.md", "A red boat lies at the pier in the old harbor."));
+        var work = server.Write(_alias, [.. Enumerable.Range(0, 120).Select(i => ($"all/job/{i}.md", $"Boat boat {i}."))]);
+        using (var first = await server.OpenAsync(_alias))
+        {
+            await first.AddFolderAsync(parent, null, default);
+            await first.TickAsync((await first.AddFolderAsync(work, null, default)).Id, false, default);
+        }
+        using var library = await server.OpenAsync(_alias);
+
+        Assert.Equal(["A red boat lies at the pier in the old harbor."], await FindAsync(library));
+        Assert.Equal(["jobs.md"], (await library.AskAsync("Boat?", default)).Quotes.Select(quote => quote.Path));
+        Assert.Equal(["jobs.md"], library.ScopeOf([]).Files.Select(file => file.Path));
+        Assert.Equal(["job"], library.Sources[0].Excluded.AsEnumerable());
+        Assert.Equal(10, (await FindAsync(library, parent)).Count());
+
+        await library.TickAsync(SourceList.IdOf(work), true, default);
+        Assert.Empty(library.Sources[0].Excluded);
+        Assert.Equal(10, (await FindAsync(library)).Count());
     }
 
     [Fact]

@@ -20,7 +20,7 @@ public sealed class PrivateStoreTests(LibraryServer server) : IClassFixture<Libr
         File.SetUnixFileMode(data, (UnixFileMode)Convert.ToInt32("755", 8));
 
         PrivateFolder.ProtectStore(data, Assert.Fail);
-        new DroppedFolder(Path.Combine(data, "dropped")).Clear();
+        new DroppedFolder(Path.Combine(data, "dropped"), isDiskFull: () => false).Remove(path: null);
 
         Assert.Equal(rootMode, ModeOf(""));
         Assert.All(["server", "dropped", "incoming", "locks"], part => Assert.Equal("700", ModeOf(part)));
