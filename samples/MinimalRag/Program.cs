@@ -60,6 +60,11 @@ if (Environment.GetEnvironmentVariable("CHAT_URL") is not { Length: > 0 } url ||
 
 try
 {
+    if (new Uri(url).IsLoopback)
+    {
+        HttpClient.DefaultProxy = new System.Net.WebProxy(); // HTTP_PROXY would carry the passages over the network.
+    }
+
     // Any OpenAI-compatible endpoint works, such as Ollama's http://localhost:11434/v1.
     using IChatClient chat = new OpenAI.Chat.ChatClient(
         Environment.GetEnvironmentVariable("CHAT_MODEL") ?? "gpt-4o-mini",

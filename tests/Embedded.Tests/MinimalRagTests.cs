@@ -3,6 +3,7 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace MiniMilvus.Embedded.Tests;
 
@@ -35,11 +36,15 @@ public sealed class MinimalRagTests : IDisposable
         Assert.StartsWith("3 passages, 3 to embed\n[1] kettle.md\nKettles carry a two-year warranty.", await RunAsync(question, ""));
 
         var prompt = "";
+        var authorization = "";
+        var target = "";
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         await using var chat = builder.Build();
         chat.Run(async context =>
         {
+            target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+            authorization = context.Request.Headers.Authorization;
             prompt = await new StreamReader(context.Request.Body).ReadToEndAsync();
             await context.Response.WriteAsync(ChatReply);
         });
@@ -52,6 +57,8 @@ public sealed class MinimalRagTests : IDisposable
         Assert.DoesNotContain("two-year", output);
         Assert.EndsWith("Answer: Five years [1].\n", output);
         Assert.Contains("five-year warranty", prompt);
+        Assert.Equal("Bearer none", authorization);
+        Assert.Equal("/chat/completions", target); // A request to a proxy has an absolute target.
     }
 
     /// <returns>Standard error, then standard output.</returns>
@@ -63,7 +70,11 @@ public sealed class MinimalRagTests : IDisposable
             WorkingDirectory = _folder.Path,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
-            Environment = { ["CHAT_URL"] = chatUrl },
+            Environment =
+            {
+                ["CHAT_URL"] = chatUrl, ["CHAT_API_KEY"] = null, ["OPENAI_API_KEY"] = "for-openai",
+                ["http_proxy"] = chatUrl, ["no_proxy"] = null, ["NO_PROXY"] = null,
+            },
         })!;
         var output = string.Concat(await Task.WhenAll(process.StandardError.ReadToEndAsync(), process.StandardOutput.ReadToEndAsync()));
         await process.WaitForExitAsync();
