@@ -9,6 +9,9 @@ internal static class UserPath
     public static string ExpandHome(string path) =>
         path is "~" or ['~', '/', ..] || (OperatingSystem.IsWindows() && path is ['~', '\\', ..]) ? Path.Join(Home, path[1..]) : path;
 
+    /// <summary>Removes the quotation marks that file managers put around a copied path.</summary>
+    public static string Unquote(string path) => path is ['"', _, .., '"'] or ['\'', _, .., '\''] or ['“', _, .., '”'] ? path[1..^1] : path;
+
     public static string Resolve(string path, string? workingFolder = null) =>
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(ExpandHome(path), workingFolder ?? Environment.CurrentDirectory));
 }

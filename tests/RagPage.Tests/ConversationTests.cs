@@ -48,6 +48,23 @@ public sealed class ConversationTests(Browser browser)
         AddManual);
 
     [ChromiumFact]
+    public Task Escape_stops_an_answer_and_keeps_its_text() => browser.RunAsync(
+        async world =>
+        {
+            world.Library.Model = async (show, ct) =>
+            {
+                await show("Weekly");
+                return await new TaskCompletionSource<string>().Task.WaitAsync(ct);
+            };
+            await world.AskAsync("About the group");
+            await Expect(world.Page.Locator(".written")).ToHaveTextAsync("Weekly");
+            await world.Page.Keyboard.PressAsync("Escape");
+            await Expect(world.Page.Locator(".notice")).ToHaveTextAsync("Stopped.");
+            await Expect(world.Page.Locator(".written")).ToHaveTextAsync("Weekly");
+        },
+        AddManual);
+
+    [ChromiumFact]
     public Task Page_offers_a_model_and_follows_its_formatted_answer() => browser.RunAsync(
         async world =>
         {

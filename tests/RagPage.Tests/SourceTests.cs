@@ -15,11 +15,11 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".indexed summary")).ToHaveTextAsync("1 file, 4 passages");
         await Expect(world.Page.Locator("#status")).ToContainTextAsync("4 passages");
         await Expect(world.Page.Locator(".skipped")).ToHaveTextAsync("2 files skipped, 2 with errors");
-        // By keyboard, because the list moves when the finished job above it disappears.
-        await world.Page.Locator(".skipped summary").PressAsync("Enter");
+        await world.Page.Locator("#notices").GetByText("Dismiss").ClickAsync();
+        await world.Page.Locator(".skipped summary").ClickAsync();
         await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (2)logo.pngphoto.png"]);
         await world.Page.GetByLabel("Remove logo.png").ClickAsync();
-        await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (1)photo.png"]);
+        await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (1)logo.pngUndophoto.png"]);
     });
 
     [ChromiumFact]
@@ -37,6 +37,40 @@ public sealed class SourceTests(Browser browser)
             world.Library.Add("m", "manuals", "/manuals", ("own.txt", "One"));
             world.Library.Add("dropped", "Dropped files", null, ("a.txt", "One"));
         });
+
+    [ChromiumFact]
+    public Task File_that_is_dropped_after_its_folder_is_reported_as_a_second_copy() => browser.RunAsync(
+        async world =>
+        {
+            await world.DropAsync(("plan.md", "We leave at ten"));
+            await Expect(world.Page.Locator("#notices")).ToContainTextAsync("Both are kept and searched: plan.md and trip/plan.md.");
+        },
+        world => world.Library.Add("dropped", "Dropped files", null, ("trip/plan.md", "We leave at nine")));
+
+    [ChromiumFact]
+    public Task Failed_replacement_is_in_view_on_a_phone_and_is_not_reported_as_replaced() => browser.RunAsync(
+        async world =>
+        {
+            await world.Page.SetViewportSizeAsync(360, 640);
+            await world.DropAsync(("a.txt", "Two"));
+            await Expect(world.Page.Locator("#jobs .bad")).ToBeInViewportAsync();
+            await Expect(world.Page.Locator("#notices")).ToBeEmptyAsync();
+        },
+        world =>
+        {
+            world.Library.Add("dropped", "Dropped files", null, ("a.txt", "One"));
+            world.Library.Reading = Task.FromException(new IOException("Not replaced."));
+        });
+
+    [ChromiumFact]
+    public Task Reason_for_an_unreadable_first_upload_is_in_view_on_a_phone() => browser.RunAsync(async world =>
+    {
+        await world.Page.SetViewportSizeAsync(360, 640);
+        await world.DropAsync(("scan.png", "\u0089PNG"));
+        await Expect(world.Page.Locator("#notices .bad")).ToHaveTextAsync("Not read: scan.png (no text in it).");
+        await Expect(world.Page.Locator("#notices .bad")).ToBeInViewportAsync();
+        await Expect(world.Page.Locator(".skipped strong")).ToBeVisibleAsync();
+    });
 
     [ChromiumFact]
     public Task Hundreds_of_dropped_files_all_arrive() => browser.RunAsync(async world =>
@@ -154,7 +188,7 @@ public sealed class SourceTests(Browser browser)
             Assert.Single(world.Library.Sources);
             await remove.ClickAsync();
             await remove.ClickAsync();
-            await Expect(world.Page.Locator(".source")).ToHaveCountAsync(0);
+            await Expect(world.Page.Locator(".source.removed .remove")).ToHaveTextAsync("Undo");
             Assert.Empty(world.Library.Sources);
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
@@ -176,12 +210,12 @@ public sealed class SourceTests(Browser browser)
     });
 
     [ChromiumFact]
-    public Task Local_folder_is_indexed_in_place() => browser.RunAsync(async world =>
+    public Task Local_folder_is_indexed_in_place_although_its_path_is_in_quotation_marks() => browser.RunAsync(async world =>
     {
         var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(Path.Combine(folder.Path, "a.txt"), "One sentence");
         await world.Page.GetByText("Keep a folder in sync").ClickAsync();
-        await world.Page.FillAsync("#path", folder.Path);
+        await world.Page.FillAsync("#path", $"\"{folder.Path}\" ");
         await world.Page.ClickAsync("#path-form button");
         await Expect(world.Page.Locator(".source .folder")).ToHaveTextAsync(folder.Path);
         await Expect(world.Page.Locator("#path")).ToHaveValueAsync("");

@@ -101,11 +101,11 @@ public sealed class TalkTests(Browser browser)
             var (marks, text) = (world.Page.Locator("#document mark"), world.Page.Locator("#document-text"));
             await world.AskAsync("How often do I clean the group?");
             await Expect(marks).ToHaveTextAsync("Clean the group weekly.");
-            world.Library.Add("m", "manuals", null, ("manual.md", "A new line above all others.\n" + PageWorld.Manual));
+            world.Library.Overwrite("m", "manual.md", "A new line above all others.\n" + PageWorld.Manual);
             await world.Page.Locator(".cite").ClickAsync();
             await Expect(text).ToContainTextAsync("A new line");
             await Expect(marks).ToHaveTextAsync("Clean the group weekly.");
-            world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual.Replace("weekly", "daily", StringComparison.Ordinal)));
+            world.Library.Overwrite("m", "manual.md", PageWorld.Manual.Replace("weekly", "daily", StringComparison.Ordinal));
             await world.Page.Locator(".cite").ClickAsync();
             await Expect(text).ToContainTextAsync("Clean the group daily.");
             await Expect(text).ToContainTextAsync("no longer contains this sentence");
@@ -136,6 +136,13 @@ public sealed class TalkTests(Browser browser)
         await Expect(world.Page.Locator("#status")).ToContainTextAsync("1 passage ");
         await world.AskAsync("Where is the wombat?");
         await Expect(world.Page.Locator(".quote")).ToHaveTextAsync("The wombat lives in room 12.a sentence that you added");
+    });
+
+    [ChromiumFact]
+    public Task Plus_without_a_space_starts_a_question() => browser.RunAsync(async world =>
+    {
+        await world.AskAndWaitAsync("+44 20 7946 0000, whose number is that?");
+        Assert.Empty(world.Library.Notes);
     });
 
     [ChromiumFact]

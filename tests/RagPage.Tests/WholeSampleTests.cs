@@ -81,12 +81,15 @@ public sealed partial class WholeSampleTests(Browser browser)
         await Expect(page.Locator("#update")).ToContainTextAsync("boat.md saved");
         await Expect(page.Locator(".quote p").First).ToContainTextAsync("under the mat");
         await Expect(page.GetByLabel("Remove garden.md")).ToHaveCountAsync(0);
-        // The browser would log the request for a removed document as an error, so another one is opened.
         await Expect(page.Locator("#document mark").First).ToContainTextAsync("under the mat");
-        await page.GetByRole(AriaRole.Button, new PageGetByRoleOptions { Name = "garden.md", Exact = true }).ClickAsync();
+        await Expect(page.Locator(".stale")).ToHaveCountAsync(0);
         await page.GetByLabel("Remove boat.md").ClickAsync();
         await Expect(page.Locator("#update")).ToContainTextAsync("boat.md removed");
-        await Expect(page.Locator(".quote p").First).Not.ToContainTextAsync("under the mat");
+        await Expect(page.Locator(".outdated").First).ToContainTextAsync("boat.md is no longer searched.");
+        await Expect(page.Locator("#status")).ToHaveTextAsync(new Regex("^1 passage · process"));
+        await page.GetByLabel("Undo the removal of boat.md").ClickAsync();
+        await Expect(page.Locator("#status")).ToHaveTextAsync(new Regex("^2 passages · process"));
+        await Expect(page.Locator(".stale")).ToHaveCountAsync(0);
 
         await PageWorld.DropAsync(page, ("fees.html", "<style>b { display: none }</style><p>A berth costs <b>$59</b> $49."));
         await Expect(page.Locator(".files .warning")).ToHaveTextAsync("text that a style sheet hides or strikes is left out");

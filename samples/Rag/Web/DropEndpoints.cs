@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Metadata;
+using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Routing;
 
 namespace MiniMilvus.Rag.Web;
@@ -36,6 +37,11 @@ internal static class DropEndpoints
                 }
             });
         });
+        app.MapPost("/api/restore", ([FromBody] string[] paths) => jobs.Start(
+                paths is [var only] ? only : $"{paths.Length:N0} files",
+                (progress, ct) => restarts.RunAsync(again => parts.Library.RestoreAsync(paths, progress, again), ct),
+                doing: "Restoring"))
+            .WithMetadata(new BodyLimit(parts.Limits.FileBytesMax));
         app.MapDelete("/api/drops/{id:int}", incoming.Discard);
         app.MapDelete("/api/jobs/{id:int}", jobs.Stop);
     }

@@ -46,17 +46,34 @@ internal static class LibraryEndpoints
         });
         app.MapPost("/api/remove", (Removal removal) => jobs.Start(
             removal.Path ?? NameOf(removal.Source),
-            (_, ct) => restarts.RunAsync(again => library.RemoveAsync(removal.Source, removal.Path, again), ct),
+            (_, ct) => restarts.RunAsync(again => RemoveAsync(library, removal, again), ct),
             doing: "Removing"));
         app.MapPost("/api/folders", (Folder folder) =>
         {
-            var full = UserPath.Resolve(Required(folder.Path, "a folder's path"));
+            var full = UserPath.Resolve(UserPath.Unquote(Required(folder.Path, "a folder's path")));
             return Directory.Exists(full) || File.Exists(full)
                 ? jobs.Start(full, (progress, ct) => restarts.RunAsync(again => library.AddFolderAsync(full, progress, again), ct))
                 : throw new BadHttpRequestException($"There is no folder {full} on this computer.", StatusCodes.Status404NotFound);
         });
 
-        string NameOf(string source) => library.Sources.FirstOrDefault(s => s.Id == source)?.Name ?? source;
+        string NameOf(string source) => PageLibrary.Of(library).Sources.FirstOrDefault(s => s.Id == source)?.Name ?? source;
+    }
+
+    /// <summary>Does nothing if the item is already gone, because a double click sends the request twice.</summary>
+    private static async Task RemoveAsync(ILibrary library, Removal removal, CancellationToken ct)
+    {
+        var (id, path) = removal;
+        if (id == TypedSentences.Id)
+        {
+            foreach (var sentence in library.Notes.Where(sentence => path is null || sentence == path))
+            {
+                await library.RemoveNoteAsync(sentence, ct);
+            }
+        }
+        else if (library.Sources.Any(source => source.Id == id && (path is null || source.Files.Any(file => file.Path == path))))
+        {
+            await library.RemoveAsync(id, path, ct);
+        }
     }
 
     private static string Required(string? text, string what) =>

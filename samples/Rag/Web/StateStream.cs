@@ -32,7 +32,7 @@ internal sealed class StateStream(PageParts parts, IndexingJobs jobs, Cancellati
             var changed = Task.WhenAny(parts.Library.Changed, parts.Server.Changed, jobs.Changed);
             foreach (var (name, value) in new (string, object)[]
             {
-                ("limits", parts.Limits), ("server", parts.Server.State), ("sources", parts.Library.Sources),
+                ("limits", parts.Limits), ("server", parts.Server.State), ("library", PageLibrary.Of(parts.Library)),
                 ("jobs", jobs.WithVectorFront(parts.Library)), ("updates", parts.Library.Updates),
                 ("model", parts.Library.ModelCommand ?? ""),
             })

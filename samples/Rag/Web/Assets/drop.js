@@ -6,7 +6,9 @@ const NAMED_MAX = 5;
 
 /** Uploads the files and folders from a drop or a dialog, one request per file. */
 export function mountDrop(notify) {
-  let limits, notice, stored = new Set();
+  let limits, stored = new Map();
+  const reports = new Map();
+  const awaited = new Set(); // The dropped names whose outcome is not known yet.
   const jobs = byId('jobs');
 
   for (const [button, input] of [['choose-files', 'files'], ['choose-folder', 'folder']]) {
@@ -81,28 +83,53 @@ export function mountDrop(notify) {
       };
       await Promise.all(Array.from({ length: SENDERS }, sender));
       row.remove(); // The indexing job replaces this row, and its event may arrive before the reply below.
-      const message = outcome(sent);
+      announce(sent);
       await (sent.length > 0 ? post(`/api/drops/${drop}/read`) : remove(`/api/drops/${drop}`));
-      notice?.remove();
-      if (message) notice = notify(message);
     } catch (error) {
       row.remove();
       notify(error.message, true);
     }
   }
 
-  function outcome(names) {
+  /** Says which files are kept beside others of their name. */
+  function announce(names) {
     const seen = new Set();
     const repeated = new Set(names.filter(name => seen.size === seen.add(name.toLowerCase()).size));
-    const replaced = [...new Set(names)].filter(name => stored.has(name));
-    return [replaced.length > 0 && `Replaced the earlier ${listed(replaced)}.`,
-      repeated.size > 0 && `Several files are named ${listed([...repeated])}. All are kept, with numbers.`].filter(Boolean).join(' ');
+    const namesakes = Map.groupBy(stored.keys(), path => path.split('/').at(-1));
+    const twins = names.filter(name => !stored.has(name)).flatMap(name => (namesakes.get(name.split('/').at(-1)) ?? [])
+      .filter(path => path.endsWith(`/${name}`) || name.endsWith(`/${path}`)).map(path => `${name} and ${path}`));
+    if (repeated.size > 0) notify(`Several files are named ${listed([...repeated])}. All are kept, with numbers.`);
+    if (twins.length > 0) notify(`Both are kept and searched: ${listed(twins)}. Remove the older one if it is out of date.`);
+    reports.forEach(({ notice }) => notice.remove());
+    names.forEach(name => awaited.add(name));
   }
 
-  return {
-    setLimits: value => { limits = value; },
-    setSources: sources => { stored = new Set(sources.find(source => source.id === 'dropped')?.files.map(file => file.path)); },
-  };
+  /** Reports what became of the dropped files once the program has read them, because a replacement can fail. */
+  function setSources(sources) {
+    const { files = [], skipped = [] } = sources.find(source => source.id === 'dropped') ?? {};
+    const read = files.filter(({ path, version, skippedBecause }) => awaited.has(path) && version !== ''
+      && (version !== stored.get(path)?.version || skippedBecause !== stored.get(path)?.skippedBecause));
+    const failed = new Set(skipped.flatMap(group => group.isFailure ? group.paths : []));
+    const replaced = read.filter(file => file.passages > 0 && stored.has(file.path)).map(file => file.path);
+    // Pictures and the like are expected in a folder.
+    const unread = read.filter(file => file.skippedBecause && (failed.has(file.path) || !file.path.includes('/')));
+    read.forEach(file => awaited.delete(file.path));
+    stored = new Map(files.map(file => [file.path, file.version === '' ? stored.get(file.path) ?? file : file]));
+    if (replaced.length > 0) report('replaced', replaced, items => notify(`Replaced the earlier ${listed(items)}.`));
+    if (unread.length > 0) {
+      report('unread', unread.map(file => `${file.path} (${file.skippedBecause})`), items => notify(`Not read: ${listed(items)}.`, true));
+    }
+  }
+
+  /** Extends the notice of this kind that is still shown, so that a large drop has only one. */
+  function report(kind, added, show) {
+    const earlier = reports.get(kind);
+    const items = [...new Set([...earlier?.notice.isConnected ? earlier.items : [], ...added])];
+    earlier?.notice.remove();
+    reports.set(kind, { items, notice: show(items) });
+  }
+
+  return { setLimits: value => { limits = value; }, setSources };
 }
 
 const listed = items =>

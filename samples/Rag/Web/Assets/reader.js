@@ -6,7 +6,7 @@ const BLOCKS_A_PART = 100; // The browser skips the layout of off-screen parts.
 /** Shows a document, with the quoted sentence highlighted and scrolled into view. */
 export function mountReader(notify) {
   const [region, title, text] = [byId('document'), byId('document-title'), byId('document-text')];
-  let latest = 0, cameFrom, current;
+  let latest = 0, cameFrom, current, version, library;
 
   region.addEventListener('keydown', event => {
     if (event.key === 'Escape') cameFrom?.focus();
@@ -15,14 +15,15 @@ export function mountReader(notify) {
   /** @param place The source and path; to highlight a quote, also its place, start, length and text. */
   async function open(place, { focus = true, scroll = true } = {}) {
     current = place;
+    version = library?.storedVersion(place) ?? null;
     const mine = ++latest;
     cameFrom = focus ? document.activeElement : undefined;
     let view;
     try {
       view = await get('/api/document', { source: place.source, path: place.path });
     } catch (error) {
+      if (mine === latest) showMessage(error.message);
       if (focus) notify(error.message, true);
-      else if (mine === latest) text.replaceChildren(el('p', { class: 'empty' }, error.message));
       return;
     }
     if (mine !== latest) return; // A later request superseded this one.
@@ -53,7 +54,25 @@ export function mountReader(notify) {
     region.scrollTop += top - region.getBoundingClientRect().top - title.offsetHeight - spare / 3;
   }
 
-  return { open, refresh: isChanged => current && isChanged(current) && open(current, { focus: false, scroll: false }) };
+  function showMessage(message) {
+    title.textContent = 'The document';
+    text.replaceChildren(el('p', { class: 'empty' }, message));
+  }
+
+  /** Follows the version of the open document. */
+  function setLibrary(value) {
+    library = value;
+    if (!current || library.storedVersion(current) === version) return;
+    version = library.storedVersion(current);
+    if (version) {
+      open(current, { focus: false, scroll: false });
+    } else {
+      latest++;
+      showMessage(`${current.path} is no longer stored.`);
+    }
+  }
+
+  return { open, setLibrary };
 }
 
 /** The occurrence of a quote nearest to its old offset, or -1. The file may have been edited since the answer. */

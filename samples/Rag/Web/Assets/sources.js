@@ -3,7 +3,10 @@ import { byId, count, duration, el, plural } from './dom.js';
 
 const OPEN_MAX = 30; // A source with more files starts collapsed.
 
-/** The list of sources with their files, and the indexing jobs. */
+/**
+ * The list of sources with their files, and the indexing jobs. A removed item keeps its place until the page is reloaded, so that the
+ * next one does not move under the pointer, and offers to undo the removal.
+ */
 export function mountSources({ open, notify }) {
   const rows = new Map();
   const list = byId('source-list');
@@ -32,13 +35,20 @@ export function mountSources({ open, notify }) {
     });
     const name = el('span');
     const sure = isSure => {
-      forget.classList.toggle('sure', isSure);
-      forget.textContent = isSure ? 'Really remove?' : 'Remove';
-      forget.setAttribute('aria-label', isSure ? `Really remove ${source.name}?` : `Remove ${source.name}`);
+      const verb = isGone ? 'Undo' : isSure ? 'Really remove?' : 'Remove';
+      forget.classList.toggle('sure', isSure && !isGone);
+      forget.textContent = verb;
+      forget.setAttribute('aria-label', isGone ? `Undo the removal of ${source.name}`
+        : isSure ? `Really remove ${source.name}?` : `Remove ${source.name}`);
     };
     const forget = el('button', {
       class: 'link remove', type: 'button', onblur: () => sure(false),
-      onclick: () => forget.classList.contains('sure') ? attempt(post('/api/remove', { source: id })) : sure(true),
+      onclick: event => {
+        if (event.detail > 1) return; // The second half of a double click neither confirms nor undoes.
+        if (isGone) restore(lastPaths);
+        else if (forget.classList.contains('sure')) attempt(post('/api/remove', { source: id }));
+        else sure(true);
+      },
     }, 'Remove');
     const folder = el('p', { class: 'folder' });
     const summary = el('summary');
@@ -49,21 +59,42 @@ export function mountSources({ open, notify }) {
     const element = el('li', { class: 'source' },
       el('div', { class: 'row' }, el('label', {}, tick, name), id !== 'documentation' && forget), folder, details, skippedDetails);
     const rendered = new Map();
-    let source, indexed;
+    const isEditable = id === 'dropped' || id === ''; // The source without an id has the typed sentences.
+    const listed = new Map();
+    let source, lastPaths = [], isGone = false;
+    tick.disabled = id === '';
 
-    const removeButton = path => id === 'dropped' && el('button', {
-      class: 'link remove-file', type: 'button', title: 'Remove', 'aria-label': `Remove ${path}`,
-      onclick: () => attempt(post('/api/remove', { source: id, path })),
-    });
+    function restore(paths) {
+      if (id === 'dropped') attempt(post('/api/restore', paths));
+      else if (id === '') attempt(Promise.all(paths.map(text => post('/api/notes', { text }))));
+      else attempt(post('/api/folders', { path: source.folder }));
+    }
+
+    /** Undo takes the place of the count. The place of the cross stays empty, for the second half of a double click. */
+    const controls = ({ path, passages, isRemoved }) => [
+      isRemoved && isEditable
+        ? el('button', {
+          class: 'link undo', type: 'button', 'aria-label': `Undo the removal of ${path}`, onclick: () => restore([path]),
+        }, 'Undo')
+        : el('small', { class: 'count' }, id !== '' && passages > 0 && count(passages)),
+      isEditable && el('button', {
+        class: 'link remove-file', type: 'button', title: 'Remove', 'aria-label': `Remove ${path}`,
+        onclick: () => attempt(post('/api/remove', { source: id, path })),
+      })];
 
     function fill() {
-      render(files, indexed, file => el('li', {},
-        el('button', { class: 'link', type: 'button', onclick: () => open({ source: id, path: file.path }) }, file.path),
+      const all = [...listed.values()];
+      render(files, all.filter(file => file.passages > 0), file => el('li', { class: file.isRemoved && 'removed' },
+        id === '' || file.isRemoved ? el('span', { class: 'name' }, file.path)
+          : el('button', { class: 'link name', type: 'button', onclick: () => open({ source: id, path: file.path }) }, file.path),
         Boolean(file.warning) && el('small', { class: 'warning' }, file.warning),
-        el('small', {}, count(file.passages)), removeButton(file.path)));
-      render(skippedFiles, source.skipped, group => el('li', {},
-        el('strong', { class: group.isFailure ? 'bad' : '' }, `${group.reason} (${count(group.paths.length)})`),
-        el('small', {}, id === 'dropped' ? group.paths.map(path => el('span', {}, path, removeButton(path))) : group.paths.join(', '))));
+        controls(file)));
+      const groups = Map.groupBy(all.filter(file => file.skippedBecause), file => file.skippedBecause);
+      render(skippedFiles, [...groups].sort(([, [a]], [, [b]]) => b.isFailure - a.isFailure), ([reason, group]) => el('li', {},
+        el('strong', { class: group[0].isFailure ? 'bad' : '' }, `${reason} (${count(group.filter(file => !file.isRemoved).length)})`),
+        isEditable
+          ? group.map(file => el('div', { class: file.isRemoved && 'removed' }, el('small', { class: 'name' }, file.path), controls(file)))
+          : el('small', {}, group.map(file => file.path).join(', '))));
     }
 
     /** Skips a collapsed list, which may be very long, and an unchanged one, which may hold the focus. */
@@ -75,42 +106,51 @@ export function mountSources({ open, notify }) {
       target.replaceChildren(...items.map(item));
     }
 
+    /** @param value Undefined if the source has been removed. */
     function update(value) {
-      const isNew = !indexed?.length && value.files.some(file => file.passages > 0);
-      source = value;
-      indexed = source.files.filter(file => file.passages > 0);
-      const skipped = source.skipped.flatMap(group => group.paths);
-      const failed = source.skipped.flatMap(group => group.isFailure ? group.paths : []);
-      const passages = source.files.reduce((sum, file) => sum + file.passages, 0);
+      const wasEmpty = ![...listed.values()].some(file => file.passages > 0);
+      isGone = !value;
+      source = value ?? source;
+      const present = value?.files ?? [];
+      const failed = new Set(value?.skipped.flatMap(group => group.isFailure ? group.paths : []));
+      if (present.length > 0) lastPaths = present.map(file => file.path);
+      if (!isEditable && !isGone) listed.clear();
+      listed.forEach(file => { file.isRemoved = true; });
+      for (const { path, passages, warning, skippedBecause } of present) {
+        listed.set(path, { path, passages, warning, skippedBecause, isFailure: failed.has(path) }); // A new file goes last.
+      }
+      const indexed = present.filter(file => file.passages > 0);
+      const skipped = present.filter(file => file.skippedBecause);
+      const passages = present.reduce((sum, file) => sum + file.passages, 0);
       name.textContent = source.name;
       folder.textContent = source.folder ?? '';
       folder.hidden = !source.folder;
       tick.checked = source.isTicked;
       element.classList.toggle('off', !source.isTicked);
+      element.classList.toggle('removed', isGone);
       sure(forget.classList.contains('sure'));
-      summary.textContent = source.files.length > 0 ? `${plural(indexed.length, 'file')}, ${plural(passages, 'passage')}`
+      summary.textContent = isGone ? 'removed'
+        : id === '' ? plural(passages, 'sentence')
+        : present.length > 0 ? `${plural(indexed.length, 'file')}, ${plural(passages, 'passage')}`
         : source.isTicked ? 'nothing read yet' : 'indexed when you tick it';
-      skippedSummary.textContent = `${plural(skipped.length, 'file')} skipped${failed.length > 0 ? `, ${count(failed.length)} with errors` : ''}`;
-      skippedDetails.hidden = skipped.length === 0;
-      if (isNew) details.open = id !== 'documentation' && indexed.length <= OPEN_MAX;
+      const errors = failed.size > 0 ? `, ${count(failed.size)} with errors` : '';
+      skippedSummary.textContent = `${plural(skipped.length, 'file')} skipped${errors}`;
+      if (isEditable && wasEmpty && indexed.length === 0 && skipped.length > 0) skippedDetails.open = true; // Nothing else to show.
+      skippedDetails.hidden = ![...listed.values()].some(file => file.skippedBecause);
+      if (wasEmpty && indexed.length > 0) details.open = id !== 'documentation' && indexed.length <= OPEN_MAX;
       fill();
     }
     return { element, update };
   }
 
+  /** A new source goes below the others, and above the built-in pages. */
   function showSources(sources) {
-    for (const id of rows.keys()) {
-      if (!sources.some(source => source.id === id)) {
-        rows.get(id).element.remove();
-        rows.delete(id);
-      }
+    for (const { id } of sources.filter(source => !rows.has(source.id))) {
+      const added = row(id);
+      list.insertBefore(added.element, rows.get('documentation')?.element ?? null);
+      rows.set(id, added);
     }
-    sources.forEach((source, index) => {
-      if (!rows.has(source.id)) rows.set(source.id, row(source.id));
-      const { element, update } = rows.get(source.id);
-      update(source);
-      if (list.children[index] !== element) list.insertBefore(element, list.children[index] ?? null);
-    });
+    rows.forEach(({ update }, id) => update(sources.find(source => source.id === id)));
   }
 
   function job(id) {
@@ -126,6 +166,7 @@ export function mountSources({ open, notify }) {
         title.textContent = error ? name : `${doing} ${name}`;
         stop.textContent = error ? 'Dismiss' : 'Stop';
         bar.hidden = Boolean(error);
+        element.className = error ? 'failed' : doing === 'Reading' ? '' : 'brief';
         now.classList.toggle('bad', Boolean(error));
         if (error) now.textContent = error;
         else if (!progress || progress.passagesTotal === 0) {
@@ -143,7 +184,7 @@ export function mountSources({ open, notify }) {
   function vectorFront() {
     const [now, note] = [el('small', { class: 'now' }), el('small')];
     const bar = el('progress', { 'aria-label': 'Passages embedded' });
-    const element = el('li', { class: 'vectors' }, el('strong', {}, 'Adding vectors'), now, bar, note);
+    const element = el('li', { class: 'vectors brief' }, el('strong', {}, 'Adding vectors'), now, bar, note);
     byId('jobs').append(element);
     return {
       element,
