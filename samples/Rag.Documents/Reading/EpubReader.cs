@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using System.Text;
 using System.Xml;
 using System.Xml.Linq;
 
@@ -27,14 +26,10 @@ internal static class EpubReader
         foreach (var path in chapters)
         {
             var chapter = encrypted.Contains(path) ? throw new UnreadableFileException("a DRM-protected EPUB") : Bytes(zip, path);
-            document.Append(HtmlReader.Read(path, chapter, isXhtml: true, url => StyleSheet(path, url)), levelsDown: 0);
+            document.Append(HtmlReader.Read(path, chapter, isXhtml: true), levelsDown: 0);
         }
         document.SetTitle(Elements(package, "title").FirstOrDefault()?.Value);
         return document.Build();
-
-        string? StyleSheet(string chapter, string url) =>
-            Uri.IsWellFormedUriString(url, UriKind.Relative) && zip.GetEntry(ZipPackage.Resolve(chapter, url)) is { } entry
-                ? Encoding.UTF8.GetString(Bytes(zip, entry.FullName)).TrimStart('\uFEFF') : null;
     }
 
     private static byte[] Bytes(ZipArchive zip, string path)

@@ -26,7 +26,7 @@ internal static partial class ExcelReader
         foreach (var sheet in workbook.Workbook?.Sheets?.Elements<S.Sheet>() ?? [])
         {
             if (sheet.State?.InnerText is null or "visible" && PartOf(sheet, workbook) is WorksheetPart part
-                && ReadRows(part, cells, document) is { Count: > 0 } rows)
+                && ReadRows(part, cells) is { Count: > 0 } rows)
             {
                 document.AddHeading(sheet.Name?.Value ?? "", 1);
                 AddTables(document, rows, HeaderRows(part));
@@ -40,11 +40,11 @@ internal static partial class ExcelReader
         : throw new UnreadableFileException($"damaged: sheet {sheet.Name} is missing");
 
     /// <summary>Streams the sheet, because its object model takes about twenty times the size of its XML.</summary>
-    private static List<Row> ReadRows(WorksheetPart sheet, ExcelCells cells, DocumentBuilder document)
+    private static List<Row> ReadRows(WorksheetPart sheet, ExcelCells cells)
     {
         var rows = new List<Row>();
         var merged = new List<string>();
-        var (number, hiddenRows, hiddenColumns, isFiltered) = (0, new HashSet<int>(), new List<(uint? First, uint? Last)>(), false);
+        var number = 0;
         using var reader = OpenXmlReader.Create(sheet);
         while (reader.Read())
         {
@@ -52,18 +52,11 @@ internal static partial class ExcelReader
             {
                 number = (int?)row.RowIndex?.Value ?? number + 1;
                 rows.Add(ReadRow(row, number, cells));
-                hiddenRows.UnionWith(row.Hidden?.Value == true && row.OutlineLevel?.Value is null or 0 ? [number] : []);
-            }
-            else if (reader.IsStartElement && reader.ElementType == typeof(S.Column) && reader.LoadCurrentElement() is S.Column column
-                && column.Hidden?.Value == true && column.OutlineLevel?.Value is null or 0)
-            {
-                hiddenColumns.Add((column.Min?.Value, column.Max?.Value));
             }
             else if (reader.IsStartElement && reader.ElementType == typeof(S.MergeCell) && reader.LoadCurrentElement() is S.MergeCell range)
             {
                 merged.Add(range.Reference?.Value ?? "");
             }
-            isFiltered |= reader.ElementType == typeof(S.FilterColumn);
         }
         rows.RemoveAll(r => r.Cells.Count == 0);
         if ((long)rows.Count * Columns(rows).Count > CellsMax)
@@ -71,13 +64,6 @@ internal static partial class ExcelReader
             throw new UnreadableFileException($"a sheet with more than {CellsMax:N0} cells");
         }
         FillMergedCells(rows, merged);
-
-        // A filter or a collapsed group hides current data only from one view.
-        isFiltered |= sheet.TableDefinitionParts.Any(part => part.Table?.AutoFilter?.GetFirstChild<S.FilterColumn>() is not null);
-        var columns = Columns(rows).FindAll(column => hiddenColumns.Exists(c => column >= c.First && column <= c.Last));
-        rows.ForEach(row => columns.ForEach(column => row.Cells.Remove(column)));
-        var removed = columns.Count + rows.RemoveAll(row => row.Cells.Count == 0 || (!isFiltered && hiddenRows.Contains(row.Number)));
-        document.Warn(removed > 0 ? "hidden rows and columns are left out" : null);
         return rows;
     }
 

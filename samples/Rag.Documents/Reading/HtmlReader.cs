@@ -6,10 +6,10 @@ using AngleSharp.Html.Parser;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>Reads HTML. The clean text is the visible text without navigation.</summary>
+/// <summary>Reads HTML. <see cref="HtmlSight"/> selects the clean text.</summary>
 internal static partial class HtmlReader
 {
-    public static DocumentView Read(string name, byte[] bytes, bool isXhtml, Func<string, string?>? readLinked = null)
+    public static DocumentView Read(string name, byte[] bytes, bool isXhtml)
     {
         var start = Encoding.Latin1.GetString(bytes.AsSpan(0, Math.Min(bytes.Length, 2048)));
         var declared = DeclaredEncoding().Match(start) is { Success: true } match ? match.Groups[1].Value : null;
@@ -19,25 +19,21 @@ internal static partial class HtmlReader
         var page = new HtmlParser(new HtmlParserOptions { IsKeepingSourceReferences = true }).ParseDocument(html);
         var document = new DocumentBuilder(name, source);
         document.SetTitle(page.Title);
-        AddTo(document, page, new HtmlSight(page, readLinked), TextBlockKind.Paragraph, line: null);
+        AddTo(document, page, TextBlockKind.Paragraph, line: null);
         return document.Build();
     }
 
     public static int? Offset(IElement element) => element.SourceReference?.Position.Index;
 
     /// <summary>Adds HTML that is embedded in another format.</summary>
-    public static void AddTo(DocumentBuilder document, string html, TextBlockKind kind, int? line)
-    {
-        var page = new HtmlParser().ParseDocument(html);
-        AddTo(document, page, new HtmlSight(page, readLinked: null), kind, line);
-    }
+    public static void AddTo(DocumentBuilder document, string html, TextBlockKind kind, int? line) =>
+        AddTo(document, new HtmlParser().ParseDocument(html), kind, line);
 
-    private static void AddTo(DocumentBuilder document, IHtmlDocument page, HtmlSight sight, TextBlockKind kind, int? line)
+    private static void AddTo(DocumentBuilder document, IHtmlDocument page, TextBlockKind kind, int? line)
     {
-        document.Warn(sight.Warning);
         if (page.Body is { } body)
         {
-            new Walk(document, sight, line).Visit(body, kind);
+            new Walk(document, line).Visit(body, kind);
         }
     }
 
@@ -48,7 +44,7 @@ internal static partial class HtmlReader
     private static partial Regex EmptyElement();
 
     /// <summary>Collects inline text until a block begins or ends.</summary>
-    private sealed class Walk(DocumentBuilder document, HtmlSight sight, int? line)
+    private sealed class Walk(DocumentBuilder document, int? line)
     {
         private readonly StringBuilder _text = new();
 
@@ -61,21 +57,21 @@ internal static partial class HtmlReader
                     case IText text:
                         _text.Append(text.Data.ReplaceLineEndings(" "));
                         break;
-                    case IElement child when sight.IsUnseen(child):
+                    case IElement child when HtmlSight.IsOmitted(child):
                         break;
                     case IElement { TagName: "BR" }:
                         Flush(kind, level);
                         break;
                     case IHtmlTableElement table when IsData(table):
                         Flush(kind, level);
-                        HtmlTable.AddTo(document, table, sight, line);
+                        HtmlTable.AddTo(document, table, line);
                         break;
                     case IElement child when HtmlSight.IsBlock(child):
                         Flush(kind, level);
                         VisitBlock(child, kind);
                         break;
                     case IElement child when HtmlSight.IsRaised(child):
-                        _text.Append(TidyText.Superscript(sight.TextOf(child)));
+                        _text.Append(TidyText.Superscript(HtmlSight.TextOf(child)));
                         break;
                     case IElement child:
                         VisitInline(child, kind, level);
@@ -103,7 +99,7 @@ internal static partial class HtmlReader
                     Visit(block, TextBlockKind.ListItem);
                     break;
                 case "PRE":
-                    document.Add(TextBlockKind.Code, sight.TextOf(block, "\n"), line: line);
+                    document.Add(TextBlockKind.Code, HtmlSight.TextOf(block, "\n"), line: line);
                     break;
                 default:
                     Visit(block, kind is TextBlockKind.Heading ? TextBlockKind.Paragraph : kind);
@@ -113,7 +109,7 @@ internal static partial class HtmlReader
 
         private void VisitInline(IElement child, TextBlockKind kind, int level)
         {
-            if (child is IHtmlAnchorElement && child.PreviousSibling is IHtmlAnchorElement)
+            if (child is IHtmlAnchorElement or IHtmlButtonElement && child.PreviousSibling is IHtmlAnchorElement or IHtmlButtonElement)
             {
                 _text.Append(' ');
             }

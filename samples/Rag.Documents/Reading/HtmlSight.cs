@@ -4,53 +4,35 @@ using AngleSharp.Dom;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>What a reader can see of a web page, also after a click on a question or a tab; its menus are left out.</summary>
-internal sealed partial class HtmlSight
+/// <summary>
+/// Selects the text of a web page: all but navigation, struck text and the elements that HTML never displays. Style sheets,
+/// <c>display</c> and <c>hidden</c> are ignored, because a script or another screen may reveal what they hide.
+/// </summary>
+internal static partial class HtmlSight
 {
-    private static readonly FrozenSet<string> Unseen = new[]
-    {
-        "SCRIPT", "STYLE", "NOSCRIPT", "TEMPLATE", "SVG", "NAV", "HEAD", "IFRAME", "OBJECT", "SELECT", "BUTTON", "DIALOG", "DEL", "S",
-        "STRIKE",
-    }.ToFrozenSet();
+    private static readonly FrozenSet<string> Omitted = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase,
+        "SCRIPT", "STYLE", "TEMPLATE", "HEAD", "IFRAME", "DATALIST", "TITLE", "DESC", "METADATA", "NAV", "DEL", "S", "STRIKE");
 
     private static readonly FrozenSet<string> Blocks = new[]
     {
         "ADDRESS", "ARTICLE", "ASIDE", "BLOCKQUOTE", "BODY", "CAPTION", "CENTER", "DD", "DETAILS", "DIV", "DL", "DT", "FIELDSET",
         "FIGCAPTION", "FIGURE", "FOOTER", "FORM", "H1", "H2", "H3", "H4", "H5", "H6", "HEADER", "HR", "LEGEND", "LI", "MAIN", "OL", "P",
-        "PRE", "SECTION", "SUMMARY", "TABLE", "TBODY", "TD", "TFOOT", "TH", "THEAD", "TR", "UL",
+        "PRE", "SECTION", "SUMMARY", "TABLE", "TBODY", "TD", "TFOOT", "TH", "THEAD", "TR", "UL", "DIALOG", "OPTION",
     }.ToFrozenSet();
 
-    private static readonly string[] Opening = ["aria-controls", "data-bs-target", "data-target"];
+    public static bool IsBlock(IElement element) => Blocks.Contains(element.TagName) || element.LocalName == "text";
 
-    private readonly HashSet<IElement> _openers, _hiddenBySheet;
-    private readonly HashSet<string> _opened;
-
-    public HtmlSight(IParentNode page, Func<string, string?>? readLinked)
-    {
-        _hiddenBySheet = HtmlStyles.HiddenIn(page, readLinked);
-        _openers = [.. page.QuerySelectorAll(string.Join(", ", Opening.Select(name => $"[{name}]")))
-            .Where(e => e.Closest("nav, header") is null)];
-        _opened = [.. _openers.SelectMany(Targets)];
-    }
-
-    /// <summary>A script may reveal such text, and this reader runs none.</summary>
-    public string? Warning => _hiddenBySheet.Any(e => IsUnseen(e) && e.TextContent.Any(char.IsLetterOrDigit)
-        && !Unseen.Contains(e.TagName) && !e.GetAncestors().OfType<IElement>().Any(IsUnseen))
-        ? "text that a style sheet hides or strikes is left out" : null;
-
-    public static bool IsBlock(IElement element) => Blocks.Contains(element.TagName);
-
-    public bool IsUnseen(IElement element) =>
-        (Unseen.Contains(element.TagName.ToUpperInvariant()) && !_openers.Contains(element))
-        || element.GetAttribute("role") == "navigation" || IsMenu(element) || (IsHidden(element) && !_opened.Contains(element.Id ?? ""));
+    public static bool IsOmitted(IElement element) =>
+        Omitted.Contains(element.TagName) || IsStruck(element) || element.GetAttribute("role") == "navigation" || IsMenu(element);
 
     public static bool IsRaised(IElement element) => element.LocalName == "sup" || HasStyle(element, "vertical-align:super")
         || element is { ParentElement.LocalName: "msup", PreviousElementSibling: not null };
 
-    public string TextOf(IElement element, string lineBreak = " ") => string.Concat(element.ChildNodes.Select(node => node switch
+    public static string TextOf(IElement element, string lineBreak = " ") => string.Concat(element.ChildNodes.Select(node => node switch
     {
         IText text => text.Data.ReplaceLineEndings(lineBreak),
-        IElement child when IsUnseen(child) => "",
+        IElement child when IsOmitted(child) => "",
         IElement { TagName: "BR" } => lineBreak,
         IElement child when IsRaised(child) => TidyText.Superscript(TextOf(child)),
         IElement child => IsBlock(child) ? lineBreak + TextOf(child, lineBreak) + lineBreak : TextOf(child, lineBreak),
@@ -64,16 +46,14 @@ internal sealed partial class HtmlSight
 
     private static int LettersIn(string text) => text.Count(char.IsLetterOrDigit);
 
-    private bool IsHidden(IElement element) =>
-        element.HasAttribute("hidden") || element.GetAttribute("role") is "dialog" or "alertdialog"
-        || HtmlStyles.Hides(element.GetAttribute("style")) || _hiddenBySheet.Contains(element);
+    private static bool IsStruck(IElement element) => element.GetAttribute("style") is { } style
+        && TextDecoration().Matches(style) is [.., var last] && last.Value.Contains("line-through", StringComparison.OrdinalIgnoreCase);
 
     private static bool HasStyle(IElement element, string style) => element.GetAttribute("style")
         ?.Replace(" ", "", StringComparison.Ordinal).Contains(style, StringComparison.OrdinalIgnoreCase) == true;
 
-    private static IEnumerable<string> Targets(IElement opener) =>
-        Opening.SelectMany(name => (opener.GetAttribute(name) ?? "").Split(' '))
-            .Select(id => id.TrimStart('#')).Where(id => id.Length > 0);
+    [GeneratedRegex(@"(?<![\w-])text-decoration(-line)?\s*:[^;]*", RegexOptions.IgnoreCase)]
+    private static partial Regex TextDecoration();
 
     [GeneratedRegex(@"(?<![a-z])(nav|navi|navbar|navigation|breadcrumbs?|toc|toctree)(?![a-z])", RegexOptions.IgnoreCase)]
     private static partial Regex MenuName();

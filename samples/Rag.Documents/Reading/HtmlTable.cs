@@ -8,32 +8,33 @@ internal static class HtmlTable
 {
     private const int ColumnsMax = 200;
 
-    public static void AddTo(DocumentBuilder document, IHtmlTableElement table, HtmlSight sight, int? line)
+    public static void AddTo(DocumentBuilder document, IHtmlTableElement table, int? line)
     {
         if (table.Caption is { } caption)
         {
-            document.AddHeading(sight.TextOf(caption), 4, line: line);
+            document.AddHeading(HtmlSight.TextOf(caption), 4, line: line);
         }
         var whole = table.Rows.Where(r => r.Cells.Length > 1).ToList();
         var shape = whole is [var first, ..] && first.Cells.All(c => c.TagName == "TH") ? TableShape.NamedColumns
             : whole.TrueForAll(r => r.Cells is [{ TagName: "TH" }, { TagName: "TD" }]) ? TableShape.NamedRows
             : whole is [{ ParentElement.TagName: "THEAD" }, _, ..] ? TableShape.NamedColumns
             : TableShape.Unknown;
-        var rows = Rows(table, sight, shape).Zip(table.Rows, (cells, row) => new TableRow(cells, line) { Offset = HtmlReader.Offset(row) });
+        var rows = Rows(table, shape).Zip(table.Rows, (cells, row) => new TableRow(cells, line) { Offset = HtmlReader.Offset(row) });
         TableRows.AddTo(document, [.. rows], shape);
     }
 
-    private static IEnumerable<string[]> Rows(IHtmlTableElement table, HtmlSight sight, TableShape shape)
+    private static IEnumerable<string[]> Rows(IHtmlTableElement table, TableShape shape)
     {
         // What cells of the rows above still cover, by column.
         var covered = new Dictionary<int, (string Text, int Rows)>();
         foreach (var row in table.Rows)
         {
             var cells = new List<string>();
+            var isOmitted = HtmlSight.IsOmitted(row) || HtmlSight.IsOmitted(row.ParentElement!);
             foreach (var cell in row.Cells)
             {
                 AddCovered(cells);
-                var text = sight.IsUnseen(cell) || sight.IsUnseen(row) || sight.IsUnseen(row.ParentElement!) ? "" : sight.TextOf(cell);
+                var text = isOmitted || HtmlSight.IsOmitted(cell) ? "" : HtmlSight.TextOf(cell);
                 for (var i = 0; i < Math.Max(1, cell.ColumnSpan) && cells.Count < ColumnsMax; i++)
                 {
                     // A wide name stands above each of its columns, a wide text is said once.

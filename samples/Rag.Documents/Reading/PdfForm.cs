@@ -5,14 +5,14 @@ using UglyToad.PdfPig.Tokens;
 namespace MiniMilvus.Rag.Reading;
 
 /// <summary>Reads the values of form fields and typed text boxes, which are annotations and not part of a page's content.</summary>
-internal sealed class PdfForm(PdfDocument pdf)
+internal sealed class PdfForm(PdfDocument pdf, PdfLayers layers) : PdfObjectReader(pdf)
 {
     private const int ParentsMax = 32;
     private const int HiddenFlag = 1 << 1, PasswordFlag = 1 << 13;
 
     /// <returns>"Label: value" for each filled field.</returns>
     public IEnumerable<string> Values(Page page, List<PdfLine> lines) =>
-        Items(Get(page.Dictionary, "Annots")).OfType<DictionaryToken>().Where(a => !HasFlag(Get(a, "F"), HiddenFlag))
+        Annotations(page)
             .Select(a => Text(Get(a, "Subtype")) switch
             {
                 "Widget" => Field(a, lines),
@@ -20,8 +20,12 @@ internal sealed class PdfForm(PdfDocument pdf)
                 _ => null,
             }).OfType<string>().Distinct();
 
-    public bool HasStrikeOut(Page page) =>
-        Items(Get(page.Dictionary, "Annots")).OfType<DictionaryToken>().Any(a => Text(Get(a, "Subtype")) == "StrikeOut");
+    public bool HasStrikeOut(Page page) => Annotations(page).Any(a => Text(Get(a, "Subtype")) == "StrikeOut");
+
+    public bool IsDisplayed(DictionaryToken annotation) => !HasFlag(Get(annotation, "F"), HiddenFlag) && !layers.Hides(annotation);
+
+    private IEnumerable<DictionaryToken> Annotations(Page page) =>
+        Items(Get(page.Dictionary, "Annots")).OfType<DictionaryToken>().Where(IsDisplayed);
 
     private static bool HasFlag(IToken? flags, int flag) => flags is NumericToken number && (number.Long & flag) != 0;
 
@@ -51,18 +55,4 @@ internal sealed class PdfForm(PdfDocument pdf)
 
     private IToken? Inherited(DictionaryToken field, string key, int parentsMax = ParentsMax) =>
         Get(field, key) ?? (parentsMax > 0 && Get(field, "Parent") is DictionaryToken up ? Inherited(up, key, parentsMax - 1) : null);
-
-    private IToken? Get(DictionaryToken dictionary, string key) => Resolve(dictionary.Data.GetValueOrDefault(key));
-
-    private IEnumerable<IToken?> Items(IToken? token) => token is ArrayToken array ? array.Data.Select(Resolve) : [token];
-
-    // A reference to a missing object means null (ISO 32000, 7.3.10).
-    private IToken? Resolve(IToken? token) => token is IndirectReferenceToken to ? pdf.Structure.TokenScanner.Get(to.Data)?.Data : token;
-
-    private string? Text(IToken? token) => token switch
-    {
-        IDataToken<string> { Data: { Length: > 0 } text } => text,
-        StreamToken stream => TextDecoder.Decode(stream.Decode(pdf.Structure.FilterProvider, pdf.Structure.TokenScanner).ToArray()),
-        _ => null,
-    };
 }

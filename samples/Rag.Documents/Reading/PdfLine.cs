@@ -27,11 +27,11 @@ internal sealed record PdfLine(int Page, double Baseline, double Size, bool IsBo
     public int Angle { get; init; }
 
     /// <summary>The lines of a page from top to bottom, followed by sideways ones. A line spans all columns.</summary>
-    public static List<PdfLine> Of(Page page, PdfStrikes strikes)
+    public static List<PdfLine> Of(Page page, PdfLayers layers, PdfStrikes strikes)
     {
         const int labelWordsMax = 4;
         var isRightToLeft = RightToLeft.Predominates(page.Text);
-        var directions = PdfWords.Of(page, strikes).OrderByDescending(d => d.Words.Sum(w => w.Text.Length))
+        var directions = PdfWords.Of(layers.Letters(page), strikes).OrderByDescending(d => d.Words.Sum(w => w.Text.Length))
             .Select(d => (d.Angle, Cells: CellsOf(d.Words, new PdfRules(page, d.Angle)))).ToList();
         foreach (var (angle, cells) in directions.Skip(1).Where(d => d.Angle % 90 == 0))
         {

@@ -20,12 +20,13 @@ internal static partial class PdfReader
     {
         var document = new DocumentBuilder(name);
         using var pdf = Open(bytes);
-        var (form, pages, pictures, struck) = (new PdfForm(pdf), new List<List<PdfLine>>(), new List<int>(), new List<int>());
+        var layers = new PdfLayers(pdf);
+        var (form, pages, pictures, struck) = (new PdfForm(pdf, layers), new List<List<PdfLine>>(), new List<int>(), new List<int>());
         var extras = new List<(int BeforePage, int Page, TextBlockKind Kind, string Text)>();
         foreach (var page in pdf.GetPages())
         {
-            var strikes = new PdfStrikes(page, form);
-            pages.Add(PdfLine.Of(page, strikes));
+            var strikes = new PdfStrikes(page, form, layers);
+            pages.Add(PdfLine.Of(page, layers, strikes));
             struck.AddRange(strikes.HasFound ? [page.Number] : []);
             extras.AddRange(form.Values(page, pages[^1]).Select(value => (page.Number + 1, page.Number, TextBlockKind.TableRow, value)));
             pictures.AddRange(IsPicture(page) ? [page.Number] : []);

@@ -9,21 +9,21 @@ namespace MiniMilvus.Rag.Reading;
 /// Finds struck text on a PDF page. A font has no such attribute: the stroke is an annotation, or a thin line through the letters
 /// that begins and ends with them. The lines of a form, table or chart extend beyond the text that they cross.
 /// </summary>
-internal sealed class PdfStrikes(Page page, PdfForm form)
+internal sealed class PdfStrikes(Page page, PdfForm form, PdfLayers layers)
 {
     // In em: the height of a stroke above the baseline, its thickness, and the free length at its ends or between two words.
     private const double HeightMin = 0.15, HeightMax = 0.5, ThicknessMax = 0.15, OverhangMax = 0.4, GapMax = 1;
 
     private readonly List<PdfRectangle> _drawn =
     [
-        .. page.Paths.Where(path => path.IsFilled || path.IsStroked).SelectMany(path => path)
+        .. layers.Paths(page).Where(path => path.IsFilled || path.IsStroked).SelectMany(path => path)
             .Select(part => part.GetBoundingRectangle()).OfType<PdfRectangle>(),
     ];
 
     // PdfPig throws on any incomplete annotation, so it reads them only where it must.
     private readonly List<PdfRectangle> _annotated = !form.HasStrikeOut(page) ? [] :
     [
-        .. page.GetAnnotations().Where(a => a.Type == AnnotationType.StrikeOut && !a.Flags.HasFlag(AnnotationFlags.Hidden))
+        .. page.GetAnnotations().Where(a => a.Type == AnnotationType.StrikeOut && form.IsDisplayed(a.AnnotationDictionary))
             .SelectMany(a => a.QuadPoints.Select(quad => Bounds([.. quad.Points])).DefaultIfEmpty(a.Rectangle)),
     ];
 

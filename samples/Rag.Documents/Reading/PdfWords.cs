@@ -16,7 +16,7 @@ internal static partial class PdfWords
     private const double SpaceEmMin = 0.12;
 
     /// <summary>The words of each writing direction, in content order and rotated upright. Overprinted glyphs count once.</summary>
-    public static IEnumerable<(int Angle, List<PdfCell> Words)> Of(Page page, PdfStrikes strikes) => WithoutOverprints(page.Letters)
+    public static IEnumerable<(int Angle, List<PdfCell> Words)> Of(List<Letter> letters, PdfStrikes strikes) => WithoutOverprints(letters)
         .GroupWhile((marks, _) => RightToLeft.IsMark(marks[^1].Value)) // in visual order, a vowel mark precedes its letter
         .Select((glyphs, i) => (Letter: glyphs[^1], Text: string.Concat(glyphs.Select(g => RightToLeft.Visual(g.Value))), Order: i))
         .GroupWhile((_, next) => WidthOf(next.Letter) == 0) // an accent has no direction of its own
@@ -26,7 +26,7 @@ internal static partial class PdfWords
             .SelectMany(Split).Select(ToCell).Where(word => !word.Text.All(IsSpaceOrAccent)).OrderBy(word => word.Order).ToList()));
 
     // PdfPig's DuplicateOverlappingTextProcessor misses narrow letters such as "i".
-    private static IEnumerable<Letter> WithoutOverprints(IReadOnlyList<Letter> letters)
+    private static IEnumerable<Letter> WithoutOverprints(List<Letter> letters)
     {
         var strips = letters.Index().ToLookup(l => (l.Item.Value, (int)l.Item.Location.X / 4));
         return letters.Where((l, i) => !Enumerable.Range(((int)l.Location.X / 4) - 1, 3).Any(x => strips[(l.Value, x)].Any(other =>

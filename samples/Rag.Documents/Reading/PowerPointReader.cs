@@ -27,13 +27,15 @@ internal static class PowerPointReader
     private static void AddSlide(DocumentBuilder document, SlidePart slide, int page, HashSet<string> footers)
     {
         var shapes = (slide.Slide?.Descendants() ?? [])
-            .Where(e => e is P.Shape or A.Table && !e.Ancestors<AlternateContentFallback>().Any())
+            .Where(e => e is P.Shape or A.Table && !e.Ancestors<AlternateContentFallback>().Any() && !IsHidden(e))
             .Where(e => PlaceholderOf(e) != "sldNum" && Text(e).Length > 0)
             .Where(e => PlaceholderOf(e) is not ("ftr" or "hdr" or "dt") || footers.Add(Text(e))).ToList();
         var title = shapes.Find(s => PlaceholderOf(s) is "title" or "ctrTitle");
-        var diagrams = slide.DiagramDataParts.Select(p => p.DataModelRoot).OfType<OpenXmlElement>();
+        var hiddenDiagrams = slide.Slide?.Descendants<A.Diagrams.RelationshipIds>().Where(IsHidden).Select(d => d.DataPart?.Value) ?? [];
+        var diagrams = slide.DiagramDataParts.ExceptBy(hiddenDiagrams, slide.GetIdOfPart)
+            .Select(p => p.DataModelRoot).OfType<OpenXmlElement>();
         var notes = slide.NotesSlidePart?.NotesSlide?.Descendants<P.Shape>()
-            .Where(s => PlaceholderOf(s) is "body" or null && Text(s).Length > 0) ?? [];
+            .Where(s => PlaceholderOf(s) is "body" or null && Text(s).Length > 0 && !IsHidden(s)) ?? [];
         var content = shapes.Where(s => s != title).Concat(diagrams).Concat(notes).ToList();
         if (title is not null || content.Count > 0)
         {
@@ -69,6 +71,10 @@ internal static class PowerPointReader
         }
         return rows;
     }
+
+    /// <summary>The first child of a shape, frame or group holds its non-visual properties.</summary>
+    private static bool IsHidden(OpenXmlElement element) => element.Ancestors().Prepend(element)
+        .Any(shape => shape.FirstChild?.GetFirstChild<P.NonVisualDrawingProperties>()?.Hidden?.Value == true);
 
     private static string? PlaceholderOf(OpenXmlElement shape) => shape.Descendants<P.PlaceholderShape>().FirstOrDefault()?.Type?.InnerText;
 

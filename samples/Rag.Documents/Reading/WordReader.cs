@@ -19,8 +19,8 @@ internal static class WordReader
             .Where(p => p is HeaderPart or FooterPart or FootnotesPart or EndnotesPart).Select(p => p.RootElement).OfType<OpenXmlElement>();
         WordText.ApplyStyles(word.MainDocumentPart.StyleDefinitionsPart?.Styles, texts.Append(body));
         WordNumbering.Annotate(word.MainDocumentPart, body);
-        var margins = word.MainDocumentPart.HeaderParts.Concat<OpenXmlPart>(word.MainDocumentPart.FooterParts)
-            .SelectMany(p => p.RootElement?.Descendants<W.Paragraph>() ?? []).Select(WordText.Of);
+        var margins = DisplayedMargins(word.MainDocumentPart, body).SelectMany(p => p.RootElement?.Descendants<W.Paragraph>() ?? [])
+            .Where(p => !p.Ancestors<AlternateContentFallback>().Any()).Select(WordText.Of);
         foreach (var text in margins.Where(text => text.Any(char.IsLetter)).Distinct())
         {
             document.Add(TextBlockKind.Paragraph, text);
@@ -28,6 +28,30 @@ internal static class WordReader
         new Walk(document, word.MainDocumentPart, body.Descendants<W.LastRenderedPageBreak>().Any()).Visit(body);
         document.SetTitle(word.PackageProperties.Title);
         return document.Build();
+    }
+
+    /// <summary>Word retains first-page and even-page headers and footers that are switched off. A section inherits any it lacks.</summary>
+    private static IEnumerable<OpenXmlPart> DisplayedMargins(MainDocumentPart main, W.Body body)
+    {
+        var hasEvenPages = IsOn(main.DocumentSettingsPart?.Settings?.GetFirstChild<W.EvenAndOddHeaders>());
+        var current = new Dictionary<(string Element, string? Pages), string?>();
+        var displayed = new HashSet<string?>();
+        foreach (var section in body.Descendants<W.SectionProperties>())
+        {
+            foreach (var reference in section.Elements<W.HeaderFooterReferenceType>())
+            {
+                current[(reference.LocalName, reference.Type?.InnerText)] = reference.Id?.Value;
+            }
+            displayed.UnionWith(current.Where(margin => margin.Key.Pages switch
+            {
+                "first" => IsOn(section.GetFirstChild<W.TitlePage>()),
+                "even" => hasEvenPages,
+                _ => true,
+            }).Select(margin => margin.Value));
+        }
+        return main.HeaderParts.Concat<OpenXmlPart>(main.FooterParts).Where(part => displayed.Contains(main.GetIdOfPart(part)));
+
+        static bool IsOn(W.OnOffType? setting) => setting is not null && setting.Val?.Value != false;
     }
 
     private sealed class Walk(DocumentBuilder document, MainDocumentPart part, bool hasPages)

@@ -1,4 +1,5 @@
 using DocumentFormat.OpenXml;
+using D = DocumentFormat.OpenXml.Drawing.Wordprocessing;
 using M = DocumentFormat.OpenXml.Math;
 using W = DocumentFormat.OpenXml.Wordprocessing;
 
@@ -35,6 +36,7 @@ internal static class WordText
 
     private static bool IsRemoved(OpenXmlElement element) =>
         element is W.DeletedRun or W.MoveFromRun || (element as W.TableRow)?.TableRowProperties?.GetFirstChild<W.Deleted>() is not null
+        || (element is D.Anchor or D.Inline && element.GetFirstChild<D.DocProperties>()?.Hidden?.Value == true)
         || (element is W.Run or M.Run && element.GetFirstChild<W.RunProperties>()?.Any(IsHiding) == true);
 
     private static bool IsHiding(OpenXmlElement property) =>

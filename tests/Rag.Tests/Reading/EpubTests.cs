@@ -5,7 +5,7 @@ namespace MiniMilvus.Rag.Tests.Reading;
 public sealed class EpubTests
 {
     [Fact]
-    public void Chapters_are_read_in_spine_order_without_the_table_of_contents_and_hidden_text() => Assert.Equal(
+    public void Chapters_are_read_in_spine_order_without_the_table_of_contents_and_struck_text() => Assert.Equal(
         ["Heading : Arrival", "Paragraph : Call the harbor.", "Paragraph : Pay before you leave."],
         Blocks("a.epub", Book(encrypted: "font.otf")));
 
@@ -30,8 +30,8 @@ public sealed class EpubTests
             </package>
             """),
         ("a.xhtml", "<html><head><title/><link rel='stylesheet' href='book/a.css'/><link rel='stylesheet' href='lost.css'/></head>"
-            + "<body><p>Pay before you leave.</p><p class='draft'>Pay on arrival.</p></body></html>"),
-        ("book/a.css", ".draft { display: none }"),
+            + "<body><p class='folded'>Pay before you leave.</p><p><s>Pay on arrival.</s></p></body></html>"),
+        ("book/a.css", ".folded { display: none }"),
         ("book/text/first part.xhtml",
             "<html><body><ul class='toc'><li><a href='#a'>1. Arrival</a></li></ul><h1>Arrival</h1><p>Call the harbor.</p></body></html>"));
 }

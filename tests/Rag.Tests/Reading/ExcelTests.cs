@@ -70,17 +70,17 @@ public sealed class ExcelTests
     }
 
     [Theory]
-    [InlineData("hidden='1'", "", "", "Fees 49")]
-    [InlineData("hidden='1' outlineLevel='1'", "", "", "Fees 59 49")]
-    [InlineData("hidden='1'", "", "<autoFilter ref='A1:B2'><filterColumn colId='0'/></autoFilter>", "Fees 59 49")]
-    [InlineData("", "<cols><col min='1' max='1' hidden='1'/></cols>", "", "Fees 49")]
-    [InlineData("", "<cols><col min='3' max='16384' hidden='1'/></cols>", "", "Fees 59 49")]
-    public void Hidden_cells_are_left_out_unless_filtered_or_grouped(string attributes, string before, string after, string expected)
+    [InlineData("hidden='1'", "", "")]
+    [InlineData("hidden='1' outlineLevel='1'", "", "")]
+    [InlineData("hidden='1'", "", "<autoFilter ref='A1:B2'><filterColumn colId='0'/></autoFilter>")]
+    [InlineData("", "<cols><col min='1' max='1' hidden='1'/></cols>", "")]
+    [InlineData("", "<cols><col min='3' max='16384' hidden='1'/></cols>", "")]
+    public void Hidden_rows_and_columns_are_kept(string attributes, string before, string after)
     {
         var rows = Row(1, "59").Replace("<row", $"<row {attributes}", StringComparison.Ordinal) + Row(2, "", "49");
         var sheet = DocumentReader.Read("a.xlsx", Workbook(rows, after, before: before));
-        Assert.Equal(expected, sheet.CleanText.Replace('\n', ' '));
-        Assert.Equal(expected == "Fees 49" ? "hidden rows and columns are left out" : null, sheet.Warning);
+        Assert.Equal("Fees 59 49", sheet.CleanText.Replace('\n', ' '));
+        Assert.Null(sheet.Warning);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using MiniMilvus.Rag.Reading;
 using static MiniMilvus.Rag.Tests.Reading.ZipSamples;
 
@@ -9,7 +10,7 @@ public sealed class FidelityTests
 {
     private const string Namespaces =
         $"xmlns='{Schemas}/wordprocessingml/2006/main' xmlns:w='{Schemas}/wordprocessingml/2006/main' "
-        + $"xmlns:m='{Schemas}/officeDocument/2006/math'";
+        + $"xmlns:m='{Schemas}/officeDocument/2006/math' xmlns:r='{RelationshipNamespace}'";
 
     private const string Picture = "q 560 0 0 740 26 26 cm /I Do Q ", Logo = "q 50 0 0 50 26 26 cm /I Do Q ";
     private const string Words = "BT /F 10 Tf 60 700 Td (See the next page.) Tj ET ";
@@ -18,8 +19,8 @@ public sealed class FidelityTests
     [InlineData("a.html", "10<sup>-5</sup> and $49<span style='vertical-align: super'>1</span>", "10⁻⁵ and $49¹")]
     [InlineData("a.html", "<math><msup><mn>10</mn><mn>5</mn></msup></math>", "10⁵")]
     [InlineData("a.html", "<table><tr><th>Fee<td>$49<sup>1</sup></table>", "Fee: $49¹")]
-    [InlineData("a.html", "<b style='text-decoration: line-through'>$59</b> <b style='visibility:hidden'>$0</b> $49", "$49")]
-    [InlineData("a.html", "<table><tr hidden><th>Fee<td>$59<tr><th>Fee<td>$49</table>", "Fee: $49")]
+    [InlineData("a.html", "<b style='text-decoration: line-through'>$59</b> $49", "$49")]
+    [InlineData("a.html", "<table><tr style='text-decoration:line-through'><th>Fee<td>$59<tr><th>Fee<td>$49</table>", "Fee: $49")]
     [InlineData("a.html", "<pre>a = <del>1</del>2<br>b = 3</pre>", "a = 2\nb = 3")]
     [InlineData("a.md", "It is 10<sup>5</sup>, <del>$59</del> $49", "It is 10⁵, $49")]
     [InlineData("a.md", "From 10^5 to 10^6, 5~10 or 20~30, 2*3*4", "From 10^5 to 10^6, 5~10 or 20~30, 2*3*4")]
@@ -30,24 +31,6 @@ public sealed class FidelityTests
     [InlineData("a.txt", "Q3: Why did sales fall?\nThe shop was closed.", "Q3: Why did sales fall?\nThe shop was closed.")]
     public void Markup_is_removed_without_changing_the_meaning(string name, string text, string expected) =>
         Assert.Equal(expected, DocumentReader.Read(name, Encoding.UTF8.GetBytes(text)).CleanText);
-
-    [Theory]
-    [InlineData(".old { display: none }", "$49")]
-    [InlineData("/* } */ @import 'a.css'; i, p > .old{ text-decoration-line : line-through !important }", "$49")]
-    [InlineData(".old { visibility: hidden } .price { display: inline }", "$49")]
-    [InlineData(".old { text-decoration: line-through } .old { display: inline-block }", "$49")]
-    [InlineData("b:not(.a, .old, .b) { display: none }", "$59 $49")]
-    [InlineData("p b { display: none } p.open b { display: inline }", "$59 $49")]
-    [InlineData(".old { display: none } .open .old { display: inline }", "$59 $49")]
-    [InlineData(".old { display: none } @media (min-width: 40em) { .old { display: inline } }", "$59 $49")]
-    [InlineData("@media print { .old { display: none } }", "$59 $49")]
-    [InlineData(".old:before, .old::marker, .old:hover, body, [[ { display: none } .old { backface-visibility: hidden }", "$59 $49")]
-    public void Style_sheet_hides_text_unless_another_rule_reveals_it(string css, string expected)
-    {
-        var page = DocumentReader.Read("a.html", Encoding.UTF8.GetBytes($"<style>{css}</style><p><b class='price old'>$59</b> $49"));
-        Assert.Equal(expected, page.CleanText);
-        Assert.Equal(expected == "$49" ? "text that a style sheet hides or strikes is left out" : null, page.Warning);
-    }
 
     [Theory, InlineData("<p>Shares<p>at par"), InlineData("Shares<ul><li>at par</ul>")]
     public void Html_table_keeps_its_rows_if_a_cell_has_several_blocks(string cell) => Assert.Equal(
@@ -72,9 +55,30 @@ public sealed class FidelityTests
     public void Deleted_row_of_a_word_table_is_left_out() => Assert.Equal(
         "New", Word($"<tbl><tr><trPr><del/></trPr><tc>{Paragraph("Old")}</tc></tr><tr><tc>{Paragraph("New")}</tc></tr></tbl>"));
 
-    [Fact]
-    public void Word_header_is_kept_once() =>
-        Assert.Equal("Harbor Bank\nDear Ida", Word(Paragraph("Dear Ida"), header: Paragraph("Harbor Bank")));
+    [Theory]
+    [InlineData("[default 0][first 1]", "", "Bank")]
+    [InlineData("[default 0][first 1]<titlePg/>", "", "Bank|Draft")]
+    [InlineData("[default 0][first 1]<titlePg w:val='0'/>", "", "Bank")]
+    [InlineData("[default 0][even 1]<titlePg/>", "", "Bank")]
+    [InlineData("[default 0][even 1]", "<evenAndOddHeaders/>", "Bank|Draft")]
+    [InlineData("[first 1]</sectPr></pPr></p><p><pPr><sectPr><titlePg/>", "", "Draft")]
+    [InlineData("[first 1]</sectPr></pPr></p><p><pPr><sectPr>[first 0]<titlePg/>", "", "Bank")]
+    [InlineData("[default 0]<footerReference w:type='first' r:id='r2'/>", "", "Bank")]
+    [InlineData("[default 0]<footerReference w:type='default' r:id='r2'/>", "", "Bank|Kiel")]
+    [InlineData("[default 0][first 3]<titlePg/>", "", "Bank")]
+    public void Word_headers_and_footers_are_read_once_if_a_section_displays_them(string section, string settings, string expected)
+    {
+        var references = Regex.Replace(section, @"\[(\w+) (\d)\]", "<headerReference w:type='$1' r:id='r$2'/>");
+        Assert.Equal(expected, Word($"<p><pPr><sectPr>{references}</sectPr></pPr></p>", settings).Replace('\n', '|'));
+    }
+
+    [Theory, InlineData(0, "Dear Ida\nNote"), InlineData(1, "Dear Ida")]
+    public void Word_text_box_is_read_unless_hidden(int hidden, string expected) => Assert.Equal(expected, Word($"""
+        <p><r><t>Dear Ida</t><drawing><anchor xmlns='{Schemas}/drawingml/2006/wordprocessingDrawing'><docPr id='1' hidden='{hidden}'/>
+        <graphic xmlns='{Schemas}/drawingml/2006/main'><graphicData>
+        <wsp xmlns='http://schemas.microsoft.com/office/word/2010/wordprocessingShape'><txbx>
+        <w:txbxContent><w:p><w:r><w:t>Note</w:t></w:r></w:p></w:txbxContent></txbx></wsp></graphicData></graphic></anchor></drawing></r></p>
+        """));
 
     [Theory]
     [InlineData(Picture, true), InlineData(Picture + Words, true), InlineData(Logo + Words, false), InlineData("", false)]
@@ -105,13 +109,18 @@ public sealed class FidelityTests
 
     private static string Paragraph(string text) => $"<p><r><t>{text}</t></r></p>";
 
-    private static string Word(string body, string header = "") => DocumentReader.Read("a.docx", Office(
+    private static string Word(string body, string settings = "") => DocumentReader.Read("a.docx", Office(
         ("d.xml", "wordprocessingml.document.main", $"<document {Namespaces}><body>{body}</body></document>"),
-        ("_rels/d.xml.rels", null, Relationships(("header", "1.xml"), ("header", "2.xml"), ("styles", "s.xml"))),
+        ("_rels/d.xml.rels", null, Relationships(
+            ("header", "0.xml"), ("header", "1.xml"), ("footer", "2.xml"), ("header", "3.xml"), ("styles", "s.xml"),
+            ("settings", "t.xml"))),
+        ("t.xml", "wordprocessingml.settings", $"<settings {Namespaces}>{settings}</settings>"),
         ("s.xml", "wordprocessingml.styles", $"<styles {Namespaces}><style w:styleId='Old'><rPr><strike/></rPr></style>"
             + "<style w:styleId='Older'><basedOn w:val='Old'/></style><style w:styleId='Loop'><basedOn w:val='Loop'/></style></styles>"),
-        ("1.xml", "wordprocessingml.header", $"<hdr {Namespaces}>{header}</hdr>"),
-        ("2.xml", "wordprocessingml.header", $"<hdr {Namespaces}>{header}</hdr>"))).Text;
+        ("0.xml", "wordprocessingml.header", $"<hdr {Namespaces}>{Paragraph("Bank")}</hdr>"),
+        ("1.xml", "wordprocessingml.header", $"<hdr {Namespaces}>{Paragraph("Draft")}</hdr>"),
+        ("2.xml", "wordprocessingml.footer", $"<ftr {Namespaces}>{Paragraph("Kiel")}</ftr>"),
+        ("3.xml", "wordprocessingml.header", $"<hdr {Namespaces}>{Paragraph("Bank")}</hdr>"))).Text;
 
     /// <param name="pages">Content streams, in which F is Helvetica, G the named font and I an image.</param>
     private static byte[] Pdf(string[] pages, string font = "Helvetica", string annotations = "")

@@ -47,6 +47,28 @@ public sealed class PowerPointTests
         Assert.Equal(expected, DocumentReader.Read("a.pptx", file).Text.Replace('\n', '|'));
     }
 
+    [Theory, InlineData(0, "Fees|Shape|Member|Cell|Diagram"), InlineData(1, "Fees")]
+    public void Shapes_groups_tables_and_diagrams_are_read_unless_hidden(int hidden, string expected)
+    {
+        const string diagram = $"xmlns:d='{Schemas}/drawingml/2006/diagram'";
+        var properties = $"<cNvPr id='2' name='x' hidden='{hidden}'/>";
+        var shapes = Shape("title", "Fees") + Shape("body", "Shape").Replace("<nvPr>", properties + "<nvPr>", StringComparison.Ordinal)
+            + $"<grpSp><nvGrpSpPr>{properties}</nvGrpSpPr>{Shape("body", "Member")}</grpSp>"
+            + Frame($"<a:tbl><a:tr>{Cell("Cell")}</a:tr></a:tbl>") + Frame($"<d:relIds {diagram} r:dm='r0'/>");
+        var file = Office(
+            ("ppt/deck.xml", "presentationml.presentation.main",
+                $"<presentation {Namespaces}><sldIdLst><sldId id='256' r:id='r0'/></sldIdLst></presentation>"),
+            ("ppt/_rels/deck.xml.rels", null, Relationships(("slide", "1.xml"))),
+            ("ppt/1.xml", "presentationml.slide", Slide("sld", shapes)),
+            ("ppt/_rels/1.xml.rels", null, Relationships(("diagramData", "d.xml"))),
+            ("ppt/d.xml", "drawingml.diagramData",
+                $"<d:dataModel {diagram} {Namespaces}><d:ptLst><d:pt><d:t>{Paragraph("Diagram")}</d:t></d:pt></d:ptLst></d:dataModel>"));
+        Assert.Equal(expected, DocumentReader.Read("a.pptx", file).Text.Replace('\n', '|'));
+
+        string Frame(string content) => $"<graphicFrame><nvGraphicFramePr>{properties}</nvGraphicFramePr>"
+            + $"<a:graphic><a:graphicData>{content}</a:graphicData></a:graphic></graphicFrame>";
+    }
+
     private static string Slide(string root, string shapes) => $"<{root} {Namespaces}><cSld><spTree>{shapes}</spTree></cSld></{root}>";
 
     private static string Shape(string placeholder, string text) =>
