@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using System.Text.Unicode;
 using MimeKit;
 
 namespace MiniMilvus.Rag.Reading;
@@ -77,7 +76,7 @@ internal static partial class MailReader
     /// <summary>Makes the lines that decoding dropped or changed searchable. They are not clean text, so no model reads them.</summary>
     private static DocumentView AppendSource(DocumentView mail, byte[] bytes)
     {
-        var (clean, source) = (mail.CleanText, (Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1).GetString(bytes));
+        var (clean, source) = (mail.CleanText, Encoding.UTF8.GetString(bytes));
         var shown = clean.Split('\n').ToHashSet();
         var rest = source.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
             .Where(line => !shown.Contains(line) && !Base64OrBinary().IsMatch(line));
@@ -144,8 +143,8 @@ internal static partial class MailReader
         }
     }
 
-    /// <summary>Mails name a wrong encoding as often as pages do; but those of ISO 2022 cannot be told from ASCII by their bytes.</summary>
-    private static SourceText TextOf(TextPart part) => part.ContentType.Charset?.Contains("2022", StringComparison.Ordinal) == true
+    /// <summary>Mails name a wrong encoding as often as pages do, but some encodings can be recognized only by their name.</summary>
+    private static SourceText TextOf(TextPart part) => NotAsciiCompatible().IsMatch(part.ContentType.Charset ?? "")
         ? new(part.Text)
         : TextDecoder.DecodeVerbatim(BytesOf(part), part.ContentType.Charset);
 
@@ -155,6 +154,9 @@ internal static partial class MailReader
         part.Content?.DecodeTo(bytes);
         return bytes.ToArray();
     }
+
+    [GeneratedRegex("2022|utf-(16|32)", RegexOptions.IgnoreCase)]
+    private static partial Regex NotAsciiCompatible();
 
     [GeneratedRegex(@"^[A-Za-z0-9+/=]{60,}$|[\x00-\x06]")]
     private static partial Regex Base64OrBinary();

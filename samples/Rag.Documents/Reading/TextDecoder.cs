@@ -1,22 +1,21 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Text.Unicode;
+using UtfUnknown;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>
-/// Decodes text files. It tries a byte-order mark, UTF-16 and UTF-32 by their zero bytes, UTF-8, the declared encoding, and finally
-/// <see cref="LegacyEncoding"/>.
-/// </summary>
+/// <summary>Decodes text files: by their byte-order mark, as valid UTF-8, as declared, or as UTF.Unknown detects.</summary>
 internal static partial class TextDecoder
 {
     private const string NotText = "not text, despite its extension";
+    private const string UnknownEncoding = "unknown text encoding: save it as UTF-8";
     private const string InvalidBytes = "some bytes could not be decoded and appear as U+FFFD";
     private const int HeadBytes = 8192;
     private const int StrayControls = 3;
-    private const int Latin1 = 28591;
-    private const int Ascii = 20127;
-    private const int Windows1252 = 1252;
+
+    /// <summary>Below this, the detector often names the wrong code page.</summary>
+    private const float ConfidenceMin = 0.7f;
 
     static TextDecoder() => Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
 
@@ -28,11 +27,13 @@ internal static partial class TextDecoder
     {
         if (StartsAsBinary(bytes))
         {
-            throw new UnreadableFileException(NotText);
+            // Text with zero bytes between its letters is UTF-16 or UTF-32 without a byte-order mark.
+            throw new UnreadableFileException(StartsAsBinary([.. bytes.Take(HeadBytes).Where(b => b != 0)]) ? NotText : UnknownEncoding);
         }
-        var text = DecodeMarked(bytes) ?? DecodeWide(bytes) ?? DecodeUtf8(bytes) ?? DecodeDeclared(bytes, declared);
-        var source = text is null ? DecodeLegacy(bytes)
-            : new(text) { Warning = text.Contains('\uFFFD', StringComparison.Ordinal) && !Utf8.IsValid(bytes) ? InvalidBytes : null };
+        // The detector takes short UTF-8 text for a legacy code page, and ASCII with terminal codes for ISO 2022.
+        var source = Utf8.IsValid(bytes) ? new SourceText(Read(bytes, Encoding.UTF8))
+            : Named(declared) is { } encoding ? DecodeAs(bytes, encoding)
+            : Detect(bytes);
         return IsBinary(source.Verbatim) ? throw new UnreadableFileException(NotText) : source;
     }
 
@@ -40,102 +41,72 @@ internal static partial class TextDecoder
     public static string Normalize(string text) =>
         TerminalCodes().Replace(text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n'), "");
 
-    public static bool StartsAsBinary(byte[] bytes)
+    public static bool StartsAsBinary(byte[] bytes) => IsBinary(Read(bytes[..Math.Min(bytes.Length, HeadBytes)], Encoding.UTF8));
+
+    /// <summary>A byte-order mark overrides the encoding.</summary>
+    private static string Read(byte[] bytes, Encoding encoding)
     {
-        var head = bytes[..Math.Min(bytes.Length, HeadBytes)];
-        return IsBinary(DecodeMarked(head) ?? DecodeWide(head) ?? Encoding.UTF8.GetString(head));
+        using var reader = new StreamReader(new MemoryStream(bytes), encoding, detectEncodingFromByteOrderMarks: true);
+        return reader.ReadToEnd();
     }
 
-    private static string? DecodeMarked(byte[] bytes)
+    private static SourceText DecodeAs(byte[] bytes, Encoding encoding)
     {
-        (byte[] Mark, Encoding Encoding)[] marks =
-        [
-            ([0xEF, 0xBB, 0xBF], Encoding.UTF8),
-            ([0xFF, 0xFE, 0, 0], Encoding.UTF32),
-            ([0, 0, 0xFE, 0xFF], new UTF32Encoding(bigEndian: true, byteOrderMark: true)),
-            ([0xFF, 0xFE], Encoding.Unicode),
-            ([0xFE, 0xFF], Encoding.BigEndianUnicode),
-        ];
-        foreach (var (mark, encoding) in marks)
-        {
-            if (bytes.AsSpan().StartsWith(mark))
-            {
-                return encoding.GetString(bytes.AsSpan(mark.Length));
-            }
-        }
-        return null;
+        var text = Read(bytes, encoding);
+        return new(text) { Warning = text.Contains('\uFFFD', StringComparison.Ordinal) ? InvalidBytes : null };
     }
 
-    private static string? DecodeWide(byte[] bytes)
+    private static SourceText Detect(byte[] bytes)
     {
-        Span<int> zeros = stackalloc int[4];
-        for (var i = 0; i < bytes.Length; i++)
+        if (CharsetDetector.DetectFromBytes(bytes).Detected is not { Encoding: { } detected, Confidence: >= ConfidenceMin } result)
         {
-            zeros[i % 4] += bytes[i] == 0 ? 1 : 0;
+            throw new UnreadableFileException(UnknownEncoding);
         }
-        // A text in any script has spaces and line ends, each with a zero byte; in other files zeros are stray.
-        if ((zeros[0] + zeros[1] + zeros[2] + zeros[3]) * 50 < bytes.Length)
+        if (result.HasBOM)
         {
-            return null;
+            return DecodeAs(bytes, detected);
         }
-        var fourth = Math.Max(1, bytes.Length / 4);
-        var encoding = (zeros[0] + zeros[2], zeros[1] + zeros[3]) switch
+        // One invalid byte makes the detector rule out UTF-8, and a code page would garble all the valid sequences.
+        var utf8 = Encoding.UTF8.GetString(bytes);
+        if (utf8.Count(c => !char.IsAscii(c)) > 2 * utf8.Count(c => c == '\uFFFD'))
         {
-            _ when zeros[2] > fourth * 0.9 && zeros[3] > fourth * 0.9 => Encoding.UTF32,
-            _ when zeros[0] > fourth * 0.9 && zeros[1] > fourth * 0.9 => new UTF32Encoding(bigEndian: true, byteOrderMark: false),
-            var (even, odd) when odd > even * 8 => Encoding.Unicode,
-            var (even, odd) when even > odd * 8 => Encoding.BigEndianUnicode,
-            _ => null,
-        };
-        return encoding?.GetString(bytes);
-    }
-
-    // A few invalid bytes are tolerated: other encodings rarely form valid multibyte sequences.
-    private static string? DecodeUtf8(byte[] bytes)
-    {
-        var text = Encoding.UTF8.GetString(bytes);
-        if (Utf8.IsValid(bytes))
-        {
-            return text;
+            throw new UnreadableFileException("UTF-8 mixed with invalid bytes: save it as UTF-8");
         }
-        var (bad, good) = (0, 0);
-        foreach (var c in text)
-        {
-            bad += c == '\uFFFD' ? 1 : 0;
-            good += c >= 0x80 && c != '\uFFFD' ? 1 : 0;
-        }
-        return bad * 2 <= good ? text : null;
-    }
-
-    private static string? DecodeDeclared(byte[] bytes, string? name)
-    {
-        if (name is null)
-        {
-            return null;
-        }
+        var encoding = AsInBrowsers(detected);
         try
         {
-            var encoding = Encoding.GetEncoding(name);
-            // As browsers do: pages that say ISO 8859-1 or ASCII have euro signs and curly quotes.
-            encoding = encoding.CodePage is Latin1 or Ascii ? Encoding.GetEncoding(Windows1252) : encoding;
-            return encoding is UTF8Encoding or UnicodeEncoding ? null : encoding.GetString(bytes);
+            // A wrong code page can yield plausible words, so even a confident result is reported.
+            return new(Read(bytes, Encoding.GetEncoding(encoding.CodePage, encoding.EncoderFallback, DecoderFallback.ExceptionFallback)))
+            {
+                Warning = $"the encoding was guessed ({encoding.WebName}), so non-ASCII characters may be wrong: save it as UTF-8",
+            };
+        }
+        catch (DecoderFallbackException e)
+        {
+            throw new UnreadableFileException(UnknownEncoding, e);
+        }
+    }
+
+    /// <returns>Null if the name is missing or unknown.</returns>
+    private static Encoding? Named(string? name)
+    {
+        try
+        {
+            return name is null ? null : AsInBrowsers(Encoding.GetEncoding(name));
         }
         catch (ArgumentException)
         {
-            // Unknown name: detect the encoding instead.
             return null;
         }
     }
 
-    // Every guess is reported, because a wrong code page can yield plausible words: Lithuanian "Eglė" reads as "Eglë".
-    private static SourceText DecodeLegacy(byte[] bytes) => LegacyEncoding.Detect(bytes) switch
+    /// <summary>The substitutions of the WHATWG standards. Text labeled ISO 8859-1 has euro signs and curly quotes.</summary>
+    private static Encoding AsInBrowsers(Encoding encoding) => encoding.WebName switch
     {
-        { } guess => new(guess.GetString(bytes))
-        {
-            Warning = $"the encoding was guessed ({guess.WebName}), so non-ASCII characters may be wrong: save it as UTF-8",
-        },
-        _ when bytes.Count(b => b >= 0x80) * 100L < bytes.Length => new(Encoding.UTF8.GetString(bytes)) { Warning = InvalidBytes },
-        _ => throw new UnreadableFileException("unknown text encoding: save it as UTF-8"),
+        "us-ascii" or "iso-8859-1" => Encoding.GetEncoding("windows-1252"),
+        "iso-8859-9" => Encoding.GetEncoding("windows-1254"),
+        "utf-16" or "utf-16BE" => Encoding.UTF8, // A declaration that can be read as ASCII is not in UTF-16.
+        _ => encoding,
     };
 
     // Bell through carriage return and escape occur in terminal logs, and 1C to 1F separate fields.

@@ -35,6 +35,7 @@ public sealed class MailTests
 
     [Theory]
     [InlineData("iso-2022-jp", "\u001b$B80\u001b(B", "鍵")]
+    [InlineData("utf-16be", "\0G\0a\0t\0e", "Gate")]
     [InlineData("us-ascii", "Tür zu.", "Tür zu.")]
     [InlineData("no-such", "Tür zu.", "Tür zu.")]
     public void The_text_is_read_whatever_encoding_is_named(string charset, string written, string read) =>

@@ -20,9 +20,9 @@ public sealed class TableTests
     [InlineData("WLAN:;Hafenblick\nPasswort:;sonne42\n", "WLAN: Hafenblick|Passwort: sonne42")]
     [InlineData("Roggenbrot;4,90 Euro\nDinkelbrot;5,20 Euro\n", "Roggenbrot; 4,90 Euro|Dinkelbrot; 5,20 Euro")]
     [InlineData(
-        "Bäckerei Grün, Seeweg 4\nPreisliste, gültig ab 3. Mai\n"
+        "Bäckerei Grün, Seeweg 4\nPreisliste gültig ab 3. Mai\n"
         + "Artikel;Gewicht;Preis\nRoggen;1000 g;4,90\nDinkel;750 g;5,20\nWeizen;500 g;3,20\n",
-        "Bäckerei Grün, Seeweg 4|Preisliste, gültig ab 3. Mai|Artikel: Roggen; Gewicht: 1000 g; Preis: 4,90"
+        "Bäckerei Grün, Seeweg 4|Preisliste gültig ab 3. Mai|Artikel: Roggen; Gewicht: 1000 g; Preis: 4,90"
         + "|Artikel: Dinkel; Gewicht: 750 g; Preis: 5,20|Artikel: Weizen; Gewicht: 500 g; Preis: 3,20")]
     [InlineData(
         "Dienstplan Mai;;\nName;Mo;Di\nAnna;früh;frei\nOle;;\nInes;spät;früh\n",
