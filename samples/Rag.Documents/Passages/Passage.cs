@@ -41,6 +41,20 @@ public sealed record Passage(
     public string KeywordText() => Text == CleanText ? Text
         : $"{CleanText}\n{string.Join(' ', Words(Text).Except(Words(CleanText), StringComparer.Ordinal))}";
 
+    /// <summary>The sentences of the heading, if it is a question and this passage starts its answer. Otherwise empty.</summary>
+    public IReadOnlyList<string> Questions()
+    {
+        var first = FirstTextUnit();
+        var isBelowHeading = first < Units.Length
+            && Blocks.Any(block => block.Kind == TextBlockKind.Heading && block.Start < CleanStart + Units[first].Start);
+        return isBelowHeading && Heading.Split(HeadingSeparator) is [_, .., [.., '?' or '？' or '؟'] question]
+            ? [.. Sentences.Split(question, 0, question.Length).Select(sentence => question.Substring(sentence.Start, sentence.Length))]
+            : [];
+    }
+
+    /// <summary>The index of the first unit that is not a heading, or the number of units if all are.</summary>
+    public int FirstTextUnit() => Units.TakeWhile(unit => unit.Kind == TextBlockKind.Heading).Count();
+
     public string TextOf(Unit unit) => CleanText.Substring(unit.Start, unit.Length).Replace('\n', ' ');
 
     private static string[] Words(string text) =>

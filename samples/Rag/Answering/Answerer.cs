@@ -51,13 +51,14 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var (start, embedding, searching) = (Stopwatch.GetTimestamp(), TimeSpan.Zero, TimeSpan.Zero);
         var (searched, failure) = (sources.Prepend("").ToList(), (string?)null);
         var (reading, isFollowUp) = await FollowUp.ResolveAsync(text, earlier?.Subject ?? "", RetrieveAsync);
-        var question = Question.Of(reading.Query, reading.Hits, embedder.IsBuiltIn);
-        question = failure is null ? question : question with { Scoring = Scoring.Words };
+        var question = reading.Question;
         // A copy under another name is ranked too, because the question may name that file.
         var distinct = reading.Hits.DistinctBy(hit => (hit.Passage.Heading, hit.Content));
         var ranking = await _ranker.RankAsync(question, reading.Vector, [.. distinct], ct);
-        var context = new AnswerContext(reading.Query, isFollowUp, earlier ?? new("", [], [])) { Earlier = earlier };
-        var (answer, hasWords) = (Compose(question, ranking) with { Context = context }, ranking is [{ Signals.PassageWords: >= 0.5 }, ..]);
+        var context = new AnswerContext(question.Text, isFollowUp, earlier ?? new("", [], [])) { Earlier = earlier };
+        var answer = Compose(question, ranking) with { Context = context };
+        var hasWords = ranking is [{ Signals.PassageWords: >= 0.5 }, ..]
+            or [{ IsReranked: true, QuestionSimilarity: >= Ranker.SameQuestionMin }, ..];
         var isMatched = hasWords && answer is { IsKnown: true, IsUnsure: false };
         var next = FollowUp.Advance(context.Conversation, text, answer, hasWords, reading.Hits);
         var hints = writer is null && earlier is not null && !isMatched && !Interlocked.Exchange(ref _hasHinted, true);
@@ -110,7 +111,10 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
             var hits = await store.FindAsync(vector, words, searched, RankedPassages(passages), ct, isByWordsOnly: failure is not null);
             (embedding, searching) =
                 (embedding + Stopwatch.GetElapsedTime(began, embedded), searching + Stopwatch.GetElapsedTime(embedded));
-            return new Retrieval(query, vector, hits);
+            var asked = Question.Of(query, hits, embedder.IsBuiltIn);
+            return failure is null
+                ? new Retrieval(asked, vector, await _ranker.MatchQuestionsAsync(vector, hits, ct))
+                : new Retrieval(asked with { Scoring = Scoring.Words }, vector, hits);
         }
     }
 

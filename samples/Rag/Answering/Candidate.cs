@@ -12,5 +12,8 @@ internal sealed record Candidate(StoredPassage Passage, int Unit, Signals Signal
     /// <summary>The cross-encoder has read the sentence.</summary>
     public bool IsReranked { get; init; }
 
+    /// <summary>The first sentence of an answer stands for the question above it.</summary>
+    public double QuestionSimilarity => Unit == Passage.Passage.FirstTextUnit() ? Passage.QuestionSimilarity : 0;
+
     public string Text => Passage.Passage.TextOf(Passage.Passage.Units[Unit]);
 }

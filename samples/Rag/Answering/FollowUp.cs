@@ -5,21 +5,23 @@ using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Answering;
 
-// A follow-up is searched together with the subject of the last question that stood alone. No language model is needed:
+// A question is searched by itself, and together with the subject of the last question that stood alone. It is a follow-up only if the
+// second search is clearly better. No language model is needed:
 //
 //   question                       searched as                              why
 //   How long is the sabbatical?    the same                                 "sabbatical" heads its answer, and becomes the subject
-//   How often can I take it?       How often can I take it? (sabbatical)    a pronoun, and too few words to name a subject
-//   Who approves the request?      either                                   both are searched, and the better match is taken
+//   How often can I take it?       How often can I take it? (sabbatical)    by itself, it finds nothing as similar
+//   Who approves the request?      either                                   a passage about the subject must have its words too
+//   What is this?                  the same                                 a heading asks just that
 //   When is the office in Ghent    the same                                 it names its own subject
 //   closed?
 
-internal sealed record Retrieval(string Query, ReadOnlyMemory<float> Vector, IReadOnlyList<StoredPassage> Hits);
+internal sealed record Retrieval(Question Question, ReadOnlyMemory<float> Vector, IReadOnlyList<StoredPassage> Hits);
 
 /// <summary>Decides whether a question continues the subject of a conversation.</summary>
 internal static partial class FollowUp
 {
-    /// <summary>A question with a pronoun and at most this many terms cannot stand alone.</summary>
+    /// <summary>A question with a pronoun and at most this many terms needs none of them in a passage about the subject.</summary>
     private const int DependentTermsMax = 2;
 
     /// <summary>A question with more terms and no pronoun stands alone.</summary>
@@ -28,40 +30,87 @@ internal static partial class FollowUp
     private const int SubjectWordsMax = 8;
     private const int ComparedHits = 5;
 
+    /// <summary>The gain in cosine similarity that makes a search clearly better.</summary>
+    private const double GainMin = 0.05;
+
+    /// <summary>Deducted from a passage that a question with a pronoun finds by itself, because it may be about anything.</summary>
+    private const double PronounPenalty = 0.2;
+
+    /// <summary>Stands in for a similarity that the model cannot measure. Only a heading that repeats the question beats it.</summary>
+    private const double UnmeasuredSimilarity = 0.99;
+
     /// <param name="subject">Empty at the start of a conversation.</param>
     public static async Task<(Retrieval Reading, bool IsFollowUp)> ResolveAsync(
         string question, string subject, Func<string, Task<Retrieval>> retrieve)
     {
         var language = LanguageOf($"{question} {subject}");
         var (own, earlier) = (language.Terms(question).ToHashSet(), language.Terms(subject).ToHashSet());
-        if (earlier.Count == 0 || earlier.IsSubsetOf(own))
-        {
-            return (await retrieve(question), earlier.Count > 0);
-        }
         // After a noun, a pronoun usually refers to that noun.
         var refersBack = Reference().Match(question) is { Success: true } word && language.Terms(question[..word.Index]).Length <= 2
             && !Name().IsMatch(question[..word.Index]);
-        var continued = $"{question} ({subject})";
-        if (own.Count == 0 || (refersBack && own.Count <= DependentTermsMax))
-        {
-            return (await retrieve(continued), true);
-        }
+        var namesSubject = own.Count > EllipticTermsMax || (own.Count > 0 && language != TextLanguage.German && Name().IsMatch(question));
         var alone = await retrieve(question);
-        if (!refersBack && (own.Count > EllipticTermsMax || (language != TextLanguage.German && Name().IsMatch(question))))
+        if (earlier.IsSubsetOf(own) || (namesSubject && !refersBack))
         {
             return (alone, false);
         }
-        var together = await retrieve(continued);
-        var (matchAlone, matchTogether) = (Match(alone.Hits, []), Match(together.Hits, earlier));
-        return matchTogether > 0 && matchTogether >= (refersBack ? matchAlone / 2 : matchAlone) ? (together, true) : (alone, false);
+        var together = await retrieve($"{question} ({subject})");
+        if (!IsChosenBySubject() && !(KeepsWords() && IsMoreSimilar()))
+        {
+            return (alone, false);
+        }
+        // Headings are compared with the question as it was typed. With the subject, it would resemble the previous question.
+        var typed = alone.Hits.ToDictionary(hit => hit.Id, hit => hit.QuestionSimilarity);
+        var hits = together.Hits.Select(hit => hit with { QuestionSimilarity = typed.GetValueOrDefault(hit.Id) });
+        return (together with { Hits = [.. hits] }, true);
 
-        // How many of the question's own terms occur in the best hit about a subject. Those in its headings count twice.
-        int Match(IEnumerable<StoredPassage> hits, HashSet<string> about) => (
-            from hit in hits.Take(ComparedHits)
-            let headings = language.Terms(hit.Passage.Heading)
-            let all = language.Terms(hit.Passage.CleanText).Concat(headings).ToHashSet()
-            where about.IsSubsetOf(all) || about.Overlaps(headings) || (refersBack && 2 * about.Count(all.Contains) >= about.Count)
-            select own.Count(all.Contains) + own.Count(headings.Contains)).DefaultIfEmpty().Max();
+        // The sections of several products may each ask "How much does it cost?".
+        bool IsChosenBySubject()
+        {
+            if (alone.Hits.MaxBy(hit => hit.QuestionSimilarity) is not { } best || best.QuestionSimilarity < Ranker.SameQuestionMin)
+            {
+                return false;
+            }
+            var same = alone.Hits.Where(hit => hit.Passage.Questions().SequenceEqual(best.Passage.Questions()));
+            return same.DistinctBy(SubjectTermsIn).Count() > 1;
+        }
+
+        bool KeepsWords()
+        {
+            if (own.Count == 0 || (refersBack && own.Count <= DependentTermsMax))
+            {
+                return true;
+            }
+            var byItself = alone.Hits.Take(ComparedHits).Select(OwnTermsIn).DefaultIfEmpty().Max();
+            var withSubject = together.Hits.Take(ComparedHits).Where(IsAboutSubject).Select(OwnTermsIn).DefaultIfEmpty().Max();
+            return withSubject > 0 && withSubject >= (refersBack ? byItself / 2 : byItself);
+        }
+
+        bool IsMoreSimilar()
+        {
+            var isMeasured = together.Question.Scoring != Scoring.Words;
+            var penalty = refersBack || own.Count == 0 ? PronounPenalty : 0;
+            var byItself = alone.Hits.Select(hit => Math.Max(hit.QuestionSimilarity, isMeasured ? hit.Score - penalty : 0));
+            // The subject alone finds the previous answer again. An answer to another question therefore needs the words of this one.
+            var withSubject = together.Hits
+                .Where(hit => IsAboutSubject(hit) && (hit.Passage.Questions().Count == 0 || own.IsSubsetOf(TermsOf(hit))))
+                .Select(hit => isMeasured && hit.HasVector ? hit.Score : UnmeasuredSimilarity);
+            return withSubject.DefaultIfEmpty().Max() >= byItself.DefaultIfEmpty().Max() + GainMin;
+        }
+
+        bool IsAboutSubject(StoredPassage hit)
+        {
+            var found = SubjectTermsIn(hit);
+            return found == earlier.Count || (refersBack && 2 * found >= earlier.Count)
+                || earlier.Overlaps(language.Terms(hit.Passage.Heading));
+        }
+
+        int SubjectTermsIn(StoredPassage hit) => earlier.Count(TermsOf(hit).Contains);
+
+        // Terms in the headings count twice.
+        int OwnTermsIn(StoredPassage hit) => own.Count(TermsOf(hit).Contains) + own.Intersect(language.Terms(hit.Passage.Heading)).Count();
+
+        HashSet<string> TermsOf(StoredPassage hit) => [.. language.Terms(hit.Passage.CleanText), .. language.Terms(hit.Passage.Heading)];
     }
 
     /// <summary>Whether a question has its own words, and a passage with most of them answers it. Otherwise it may be a request.</summary>

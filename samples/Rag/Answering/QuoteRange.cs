@@ -53,13 +53,24 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
         {
             last++;
         }
+        // An answer is quoted from its start, which may be the "No." that the rest explains.
+        var isAnswer = passage.Questions().Count > 0;
+        if (isAnswer)
+        {
+            first = Math.Min(candidate.Unit, passage.FirstTextUnit());
+            while (last - first < BelowTitleMax && IsProse(last + 1) && !Asks(last + 1))
+            {
+                last++;
+            }
+        }
         // The question is about a whole list if its title or introduction was found, or an item only through the words above it.
         var isAboutList = IsItem(candidate.Unit) && candidate.Signals is { SentenceWords: 0, ContextWords: > 0 };
         while (isAboutList && IsItem(first) && (IsItem(first - 1) || Introduces(first - 1)))
         {
             first--;
         }
-        var takesItems = isAboutList || (isTitle && !IsItem(candidate.Unit)) || Introduces(last) || Introduces(candidate.Unit);
+        var takesItems = isAboutList || isAnswer || (isTitle && !IsItem(candidate.Unit))
+            || Introduces(last) || Introduces(candidate.Unit);
         while (takesItems && IsItem(last + 1))
         {
             last++;

@@ -27,12 +27,14 @@ internal static class WordMatch
         foreach (var (stored, heading, units) in analyzed)
         {
             var inPassage = Share([heading, .. units]);
+            var headingQuestion = question.Language.Terms(string.Join(' ', stored.Passage.Questions()));
             foreach (var (i, terms) in units.Index())
             {
                 var standsAlone = stored.Passage.Units[i].StandsAlone;
                 var before = i == 0 || standsAlone ? [] : units[i - 1];
+                var answered = i == stored.Passage.FirstTextUnit() ? headingQuestion : [];
                 var signals = new Signals(
-                    SentenceWords: Share([terms]), ContextWords: Share([terms, before, heading]), PassageWords: inPassage);
+                    SentenceWords: Share([terms, answered]), ContextWords: Share([terms, before, heading]), PassageWords: inPassage);
                 yield return new Candidate(stored, i, signals) { IsEcho = !standsAlone && terms.Length > 0 && terms.All(asked.Contains) };
             }
         }

@@ -10,6 +10,9 @@ internal sealed record StoredPassage(
     string Id, string Source, string Path, Passage Passage, float Score, ReadOnlyMemory<float> Vector = default, string? Terms = null,
     bool HasVector = true)
 {
+    /// <summary>The similarity of the question that was asked to the one that heads this passage; 0 if there is none.</summary>
+    public float QuestionSimilarity { get; init; }
+
     /// <summary>Equal in the copies of a file, whatever their names: the headings below the file name, and the text.</summary>
     public (string Headings, string Text) Content =>
         (Passage.Heading.Split(Passage.HeadingSeparator, 2).ElementAtOrDefault(1) ?? "", Passage.Text.Trim());
