@@ -1,7 +1,7 @@
 namespace MiniMilvus.Rag.Library;
 
 /// <summary>
-/// MiniMilvus's own documentation, as the build copied it beside the program: something to ask before one has added files.
+/// The application's help and the FAQ, as the build copied them beside the program: something to ask before one has added files.
 /// </summary>
 internal static class ProjectDocumentation
 {

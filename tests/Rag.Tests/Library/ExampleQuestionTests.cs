@@ -5,7 +5,7 @@ using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Tests.Library;
 
-/// <summary>A newcomer's first click. An edit of the manual can change these answers.</summary>
+/// <summary>A newcomer's first questions. An edit of the help or the FAQ can change these answers.</summary>
 public sealed partial class ExampleQuestionTests(LibraryServer server) : IClassFixture<LibraryServer>
 {
     private static readonly Dictionary<string, string> s_firstQuotes = new()
@@ -20,6 +20,27 @@ public sealed partial class ExampleQuestionTests(LibraryServer server) : IClassF
     {
         var script = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "Web", "Assets", "talk.js"));
         Assert.Equal(s_firstQuotes.Keys, Examples().Match(script).Groups[1].Captures.Select(example => example.Value));
+        await AssertAnsweredAsync(s_firstQuotes);
+    }
+
+    [Fact]
+    public Task First_questions_are_answered_in_one_conversation() => AssertAnsweredAsync(new()
+    {
+        ["Can I connect it to Ollama?"] = "--chat-model",
+        ["What is this?"] = "This page answers questions about your documents",
+        ["How do I remove documents?"] = "Click ×",
+        ["Is it private?"] = "stay on your computer",
+        ["What is the maximum file size?"] = "100 MB",
+        ["Is it free?"] = "Apache 2.0",
+    });
+
+    [Fact]
+    public void Built_in_pages_are_the_help_and_the_faq() => Assert.Equal(
+        ["faq.md", "help.md"],
+        Directory.GetFiles(ProjectDocumentation.Folder, "*", SearchOption.AllDirectories).Select(Path.GetFileName).Order());
+
+    private async Task AssertAnsweredAsync(Dictionary<string, string> firstQuotes)
+    {
         using var embedder = Embedder.BuiltIn(Environment.ProcessorCount);
         using var crossEncoder = CrossEncoder.Load(Environment.ProcessorCount);
         using var library = await DocumentLibrary.OpenAsync(
@@ -28,7 +49,7 @@ public sealed partial class ExampleQuestionTests(LibraryServer server) : IClassF
             progress: null, default);
         await library.RefreshAsync(null, default);
         Conversation? conversation = null;
-        foreach (var (question, expected) in s_firstQuotes)
+        foreach (var (question, expected) in firstQuotes)
         {
             var answer = await library.QuoteAsync(question, conversation, default);
             Assert.True(
