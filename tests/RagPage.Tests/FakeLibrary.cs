@@ -42,6 +42,9 @@ internal sealed class FakeLibrary : ILibrary
 
     public long Passages => _sources.Sum(s => s.Files.Sum(f => f.Passages)) + Notes.Count;
 
+    /// <summary>The reader's warning about every file that is added.</summary>
+    public string? Warning { get; set; }
+
     /// <summary>Applied to every answer.</summary>
     public Func<Answer, Answer> Amend { get; set; } = answer => answer;
 
@@ -59,7 +62,10 @@ internal sealed class FakeLibrary : ILibrary
         }
         var listed = files.Select(f => IsPicture(f.Path)
             ? new SourceFile(f.Path, 0, "no text in it")
-            : new SourceFile(f.Path, Sentences(f.Text).Count, null) { Version = PassageStore.HashOf(f.Text)[..SourceFile.VersionLength] });
+            : new SourceFile(f.Path, Sentences(f.Text).Count, null, Warning)
+            {
+                Version = PassageStore.HashOf(f.Text)[..SourceFile.VersionLength],
+            });
         var source = new Source(id, name, folder, IsTicked: true, [.. listed]);
         Set(_sources.RemoveAll(s => s.Id == id).Add(source));
         return source;

@@ -34,6 +34,24 @@ public sealed class RemovalTests(Browser browser)
         AddFiles);
 
     [ChromiumFact]
+    public Task List_on_a_phone_stays_in_place_although_a_removal_changes_the_answer_and_the_document_above_it() => browser.RunAsync(
+        async world =>
+        {
+            var page = world.Page;
+            await page.SetViewportSizeAsync(360, 640);
+            await world.AskAndWaitAsync("parrot?");
+            await page.ClickAsync(".cite");
+            await Expect(page.Locator("#document mark")).ToBeVisibleAsync();
+            await page.GetByLabel("Remove c.txt").HoverAsync();
+            await page.GetByLabel("Remove a.txt").HoverAsync();
+            var (cross, next) = (await BoxAsync(page, "Remove a.txt"), await BoxAsync(page, "Remove b.txt"));
+            await page.Mouse.ClickAsync(cross.X + 12, cross.Y + 12);
+            await Expect(page.Locator("#document-text")).ToHaveTextAsync("a.txt is no longer stored.");
+            Assert.InRange((await BoxAsync(page, "Remove b.txt")).Y, next.Y - 1, next.Y + 1);
+        },
+        AddFiles);
+
+    [ChromiumFact]
     public Task Notices_jobs_and_new_files_do_not_move_the_list() => browser.RunAsync(
         async world =>
         {

@@ -73,6 +73,14 @@ public sealed class SourceTests(Browser browser)
     });
 
     [ChromiumFact]
+    public Task Warning_of_a_reader_is_shown_with_its_file() => browser.RunAsync(async world =>
+    {
+        world.Library.Warning = "struck text is left out";
+        await world.DropAsync(("fees.pdf", "A berth costs $49."));
+        await Expect(world.Page.Locator(".files .warning")).ToHaveTextAsync("struck text is left out");
+    });
+
+    [ChromiumFact]
     public Task Hundreds_of_dropped_files_all_arrive() => browser.RunAsync(async world =>
     {
         await world.DropAsync([.. Enumerable.Range(0, 200).Select(i => ($"note-{i}.txt", $"Sentence number {i}"))]);

@@ -90,9 +90,6 @@ public sealed partial class WholeSampleTests(Browser browser)
         await page.GetByLabel("Undo the removal of boat.md").ClickAsync();
         await Expect(page.Locator("#status")).ToHaveTextAsync(new Regex("^2 passages · process"));
         await Expect(page.Locator(".stale")).ToHaveCountAsync(0);
-
-        await PageWorld.DropAsync(page, ("fees.html", "<style>b { display: none }</style><p>A berth costs <b>$59</b> $49."));
-        await Expect(page.Locator(".files .warning")).ToHaveTextAsync("text that a style sheet hides or strikes is left out");
     }
 
     /// <summary>The server's own page, which every MiniMilvus has.</summary>

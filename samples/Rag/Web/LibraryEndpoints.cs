@@ -59,7 +59,7 @@ internal static class LibraryEndpoints
         string NameOf(string source) => PageLibrary.Of(library).Sources.FirstOrDefault(s => s.Id == source)?.Name ?? source;
     }
 
-    /// <summary>Does nothing if the item is already gone, because a double click sends the request twice.</summary>
+    /// <summary>Does nothing if the item is already gone, because a second click may come before the page knows.</summary>
     private static async Task RemoveAsync(ILibrary library, Removal removal, CancellationToken ct)
     {
         var (id, path) = removal;

@@ -79,7 +79,8 @@ export function mountSources({ open, notify }) {
         : el('small', { class: 'count' }, id !== '' && passages > 0 && count(passages)),
       isEditable && el('button', {
         class: 'link remove-file', type: 'button', title: 'Remove', 'aria-label': `Remove ${path}`,
-        onclick: () => attempt(post('/api/remove', { source: id, path })),
+        // The first half of a double click may have dismissed a notice that covered this button.
+        onclick: event => event.detail <= 1 && attempt(post('/api/remove', { source: id, path })),
       })];
 
     function fill() {
