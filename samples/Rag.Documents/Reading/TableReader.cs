@@ -14,7 +14,13 @@ internal static class TableReader
     public static DocumentView Read(string name, SourceText source)
     {
         var document = new DocumentBuilder(name, source);
-        var (header, chars) = (TableRows.AddTo(document, Rows(source), TableShape.Export), 0);
+        var rows = Rows(source);
+        if (!source.Verbatim.StartsWith("sep=", StringComparison.Ordinal)
+            && 2 * rows.Count(row => row.Cells.Any(cell => cell.Contains(';', StringComparison.Ordinal))) > rows.Count)
+        {
+            document.Warn("most rows have a semicolon inside a cell: if it is the separator, begin the file with the line \"sep=;\"");
+        }
+        var (header, chars) = (TableRows.AddTo(document, rows, TableShape.Export), 0);
         var fitting = header.TakeWhile(column => (chars += column.Length + 1) <= HeaderCharsMax).ToArray();
         return document.Build() with { Columns = header.Length == 0 ? null : fitting.Length < header.Length ? [.. fitting, "…"] : header };
     }

@@ -47,6 +47,17 @@ public sealed class TableTests
     public void Exported_rows_keep_what_belongs_together(string text, string expected) =>
         Assert.Equal(expected.Split('|'), Texts("a.csv", text));
 
+    [Fact]
+    public void Title_lines_that_outvote_the_separator_are_reported_with_the_remedy()
+    {
+        const string Text = "Bäckerei Grün, Seeweg 4\nPreisliste, gültig ab 3. Mai\n"
+            + "Artikel;Gewicht;Preis\nRoggen;1000 g;4,90\nDinkel;750 g;5,20\nWeizen;500 g;3,20\n";
+
+        Assert.Contains("sep=;", DocumentReader.Read("a.csv", Encoding.UTF8.GetBytes(Text)).Warning, StringComparison.Ordinal);
+        Assert.Null(DocumentReader.Read("a.csv", Encoding.UTF8.GetBytes($"sep=;\n{Text}")).Warning);
+        Assert.Contains("Artikel: Roggen; Gewicht: 1000 g; Preis: 4,90", Texts("a.csv", $"sep=;\n{Text}"));
+    }
+
     [Theory]
     [InlineData("| | Preis |\n|---|---|\n| Erwachsene | 8 € |\n| Kinder | 4 € |\n")]
     [InlineData("<table><tr><th></th><th>Preis</th></tr>"
