@@ -202,6 +202,23 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Texts_do_not_follow_a_redirect_to_another_server()
+    {
+        await using var elsewhere = new MockEndpoint();
+        await elsewhere.StartAsync();
+        using var embedder = await OpenEmbedderAsync();
+        _mock.Location = elsewhere.Address;
+        _mock.Reply(307, "moved");
+        _mock.Reply(307, "moved");
+
+        Assert.Null((await WriteAsync()).Written);
+        Assert.NotNull(await Record.ExceptionAsync(() => embedder.EmbedAsync("a", default)));
+
+        Assert.Equal(2, _mock.Requests.Count);
+        Assert.Empty(elsewhere.Requests);
+    }
+
+    [Fact]
     public async Task Language_model_writes_the_answer_from_the_quotes()
     {
         ReplyWithChat("Ten seconds [1].");

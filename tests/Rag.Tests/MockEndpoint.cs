@@ -28,6 +28,9 @@ internal sealed class MockEndpoint : IAsyncDisposable
     /// <summary>Embeds each text of a request for which no reply is queued.</summary>
     public Func<string, float[]>? Model { get; set; }
 
+    /// <summary>The Location header of every reply.</summary>
+    public Uri? Location { get; set; }
+
     public Task StartAsync() => _server.StartAsync();
 
     /// <param name="body">A string is sent as it is, anything else as JSON.</param>
@@ -50,6 +53,7 @@ internal sealed class MockEndpoint : IAsyncDisposable
         (response.StatusCode, response.ContentType, response.Headers.RetryAfter) =
             (reply.Status, reply.Body.StartsWith("data:", StringComparison.Ordinal) ? "text/event-stream" : "application/json",
                 reply.RetryAfter);
+        response.Headers.Location = Location?.AbsoluteUri;
         await response.WriteAsync(reply.Body);
     }
 }

@@ -55,9 +55,9 @@ internal sealed partial class ModelEndpoints(Func<string, string?> environment, 
         {
             warn(warning);
         }
-        // HTTP_PROXY would otherwise carry a request for the loopback address, with its key, over the network. Without draining, a
-        // stream that is left early is closed at once.
-        var handler = new SocketsHttpHandler { UseProxy = !address.IsLoopback, MaxResponseDrainSize = 0 };
+        // HTTP_PROXY or a redirect would otherwise carry passages to a host that was not named. Without draining, a stream that is left
+        // early is closed at once.
+        var handler = new SocketsHttpHandler { UseProxy = !address.IsLoopback, AllowAutoRedirect = false, MaxResponseDrainSize = 0 };
         _clients.Add(new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan });
         options.Endpoint = ApiOf(address);
         options.Transport = new Transport(_clients[^1], hasKey: key.Value is not null);
