@@ -7,16 +7,11 @@ using MiniMilvus.Benchmarks.Ingest;
 using MiniMilvus.Benchmarks.InProcess;
 using MiniMilvus.Benchmarks.LiveFolder;
 using MiniMilvus.Benchmarks.Measuring;
-using MiniMilvus.Benchmarks.Memory;
 using MiniMilvus.Benchmarks.Passages;
 using MiniMilvus.Benchmarks.Recover;
 using MiniMilvus.Benchmarks.Search;
-using MiniMilvus.Benchmarks.Snapshots;
-using MiniMilvus.Benchmarks.Streaming;
 using MiniMilvus.Benchmarks.Subscribe;
-using MiniMilvus.Benchmarks.Texts;
 using MiniMilvus.Benchmarks.Ticks;
-using MiniMilvus.Benchmarks.Upserts;
 using MiniMilvus.Benchmarks.VectorServers;
 using MiniMilvus.Benchmarks.Wal;
 using MiniMilvus.Storage.Objects;
@@ -26,22 +21,17 @@ using MiniMilvus.Storage.Objects;
 //   passages [rows] [--phases load,rest,replace,pause,restart,uncached] [--pause SECONDS] | passages [rows] --peers [--rounds N]
 //   ingest [--before OTHER/minimilvus.dll]
 //   strong [--before OTHER/minimilvus.dll]
-//   keys | watched OTHER/minimilvus.dll [rounds] | search [rows] | segments [rows] | freshness | ticks
-//   index [rows] [--dimension N] [--data real] | ivf [rows] | filters
+//   freshness | ticks
+//   index [rows] [--dimension N] [--data real]
 //   vectors [rows] [--data real] [--rounds N] [--plot FILE.svg] | vectors [rows] --data documents [--rounds N]
 //   embedded [rows] [--dimension N] [--data real]
-//   recover [rows …] | streaming [minutes] [--rate N] [--dimension N] | upserts [rows] | window [rows]
 //   startup [SERVER …]
-//   snapshots [rows] [--dimension N]
 //   search [rows] --before OTHER/minimilvus.dll [--dimension N]
-//   memory [load|limit|window [rows]] [--before OTHER/minimilvus.dll]
 //   bucket [cold|first|warm|restart|segments|limit|idle|writer …] [--rows N] [--memory MiB] [--limit-rows N] [--collections N] [--ef N]
 //          [--vectors FILE.fbin --queries FILE.fbin]
-//   folder TEXTS | dialogs FOLDER [--before OTHER/MiniMilvus.Rag.dll]
+//   dialogs FOLDER [--before OTHER/MiniMilvus.Rag.dll]
 //   subscribe [latency|catch-up|writers]
-//   text [rows] [--before OTHER/minimilvus.dll]
-//   bm25 --lucene lucene-core.jar [--before OTHER/minimilvus.dll]
-//   wal [throughput|callers|latency|reading|logs|s3|quorum|peers] [--peers] [--peer kafka=HOST:PORT] [--peer pulsar=HOST:PORT]
+//   wal [throughput|callers|latency|reading|logs|s3|quorum] [--peer kafka=HOST:PORT] [--peer pulsar=HOST:PORT]
 //   --minutes 10: how long the part quorum watches what log stores keep
 //   --per1000Puts 0.005 --per1000Gets 0.0004: the tariff of the part s3
 var report = new Report(args.Contains("--json"));
@@ -62,22 +52,14 @@ try
             break;
         case "ingest" when Values(args, "--before") is [var before, ..]: await IngestBenchmark.CompareAsync(report, before); break;
         case "ingest": await IngestBenchmark.RunAsync(report); break;
-        case "keys": await KeyedIngestBenchmark.RunAsync(report); break;
-        case "watched":
-            var rounds = int.Parse(Plain(args).ElementAtOrDefault(1) ?? "9", CultureInfo.InvariantCulture);
-            await WatchedIngestBenchmark.RunAsync(report, Plain(args).FirstOrDefault() ?? "", rounds);
-            break;
-        case "search" when Values(args, "--before") is [var other, ..]:
+        case "search":
+            var other = Values(args, "--before").FirstOrDefault() ?? throw new ArgumentException("search: expected --before FILE");
             await TwoBuildsBenchmark.RunAsync(report, IndexData.Open(Rows(args), Dimension(args)), other);
             break;
-        case "search": await SearchBenchmark.RunAsync(report, Rows(args)); break;
-        case "segments": await SegmentsBenchmark.RunAsync(report, Rows(args, 5_000_000)); break;
-        case "snapshots": await SnapshotBenchmark.RunAsync(report, Rows(args, 1_000_000), Dimension(args)); break;
         case "freshness": await FreshnessBenchmark.RunAsync(report); break;
         case "strong": await StrongBenchmark.RunAsync(report, Values(args, "--before").FirstOrDefault()); break;
         case "ticks": await TicksBenchmark.RunAsync(report); break;
         case "index": await IndexBenchmark.RunAsync(report, await DataAsync(report, args)); break;
-        case "ivf": await IvfBenchmark.RunAsync(report, Rows(args)); break;
         case "vectors" when Values(args, "--data") is ["documents"]:
             await VectorServersBenchmark.RunDocumentsAsync(report, Rows(args, 40_000), Integer(args, "--rounds") ?? 3);
             break;
@@ -89,27 +71,11 @@ try
             break;
         case "embedded": await EmbeddedBenchmark.RunAsync(report, await DataAsync(report, args)); break;
         case EmbeddedBenchmark.ReopenVerb: await EmbeddedBenchmark.ReopenAsync(args[1], args[2], args[3]); return 0;
-        case "folder": await LiveFolderBenchmark.RunAsync(report, Plain(args).FirstOrDefault()); break;
         case "dialogs":
             await DialogBenchmark.RunAsync(report, Plain(args).FirstOrDefault(""), Values(args, "--before").FirstOrDefault());
             break;
-        case "filters": FilterSweep.Run(report); break;
-        case "recover": await RecoverBenchmark.RunAsync(report, Sizes(args)); break;
         case "startup": await StartupBenchmark.RunAsync(report, [ServerProcess.OwnProgram, .. Plain(args)]); break;
-        case "streaming":
-            var streamed = IndexData.Open(StreamingBenchmark.RowsLoaded, Dimension(args));
-            await StreamingBenchmark.RunAsync(report, streamed, TimeSpan.FromMinutes(Number(args, 10)), Values(args, "--rate"));
-            break;
         case "subscribe": await SubscribeBenchmark.RunAsync(report, Plain(args).FirstOrDefault()); break;
-        case "upserts": await UpsertBenchmark.RunAsync(report, Rows(args, 1_000_000)); break;
-        case "text":
-            await TextBenchmark.RunAsync(report, Rows(args), Values(args, "--before").FirstOrDefault());
-            break;
-        case "bm25":
-            await Bm25Benchmark.RunAsync(report, Values(args, "--lucene").FirstOrDefault(), Values(args, "--before").FirstOrDefault());
-            break;
-        case "window": await WindowBenchmark.RunAsync(report, Rows(args, 10_000_000)); break;
-        case "memory": await MemoryBenchmark.RunAsync(report, Plain(args), Values(args, "--before").FirstOrDefault()); break;
         case "bucket":
             await BucketBenchmark.RunAsync(
                 report, Plain(args), option => Integer(args, option), [.. Values(args, "--vectors"), .. Values(args, "--queries")]);
@@ -117,14 +83,12 @@ try
         case "wal-receiver": BareReplicas.Receive(args[1]); return 0;
         case "wal":
             MiniMilvus.Storage.Disk.OwnProcess.ReservePoolThreadsForDisks(); // As the server does.
-            await WalBenchmark.RunAsync(
-                report, WalPart(args), args.Contains("--peers"), Values(args, "--peer"), Tariff(args), Minutes(args));
+            await WalBenchmark.RunAsync(report, WalPart(args), Values(args, "--peer"), Tariff(args), Minutes(args));
             break;
         default:
             Console.Error.WriteLine(
-                "expected one of headline, ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, "
-                + "ivf, filters, vectors, embedded, recover, startup, streaming, subscribe, upserts, window, memory, bucket, text, "
-                + $"bm25, passages, folder, wal; found '{args.FirstOrDefault()}'");
+                "expected one of headline, ingest, search, freshness, strong, ticks, index, vectors, embedded, startup, "
+                + $"subscribe, bucket, passages, dialogs, wal; found '{args.FirstOrDefault()}'");
             return 2;
     }
 }
@@ -148,9 +112,6 @@ static Task<IndexData> DataAsync(Report report, string[] args) =>
 
 static string? WalPart(string[] args) => Plain(args).FirstOrDefault();
 
-static double Number(string[] args, double usual) =>
-    Plain(args).FirstOrDefault() is { } given ? double.Parse(given, CultureInfo.InvariantCulture) : usual;
-
 static TimeSpan Minutes(string[] args) =>
     TimeSpan.FromMinutes(Values(args, "--minutes") is [var given, ..] ? double.Parse(given, CultureInfo.InvariantCulture) : 0.5);
 
@@ -161,12 +122,6 @@ static int Dimension(string[] args) => Integer(args, "--dimension") ?? IndexData
 
 static int? Integer(string[] args, string option) =>
     Values(args, option) is [var given, ..] ? int.Parse(given, CultureInfo.InvariantCulture) : null;
-
-static int[] Sizes(string[] args)
-{
-    int[] named = [.. Plain(args).Select(a => int.Parse(a, CultureInfo.InvariantCulture))];
-    return named.Length > 0 ? named : [10_000, 100_000, 500_000];
-}
 
 static List<string> Values(string[] args, string option) => [.. args.Zip(args.Skip(1)).Where(p => p.First == option).Select(p => p.Second)];
 

@@ -69,18 +69,11 @@ internal sealed class IndexData
 
     public int[] ReadTruth() => Read<int>(TruthPath, Queries * TopK);
 
-    /// <summary>The k nearest rows of each query, by an exact scan.</summary>
-    public int[] FindTruth(int k) => k == TopK ? ReadTruth() : Exact(ReadRows(), ReadQueries(), Floats, k);
-
     private static float[] Make(int rows, int floats)
     {
         var random = new Random(Seed);
         return new IndexMaker(random, random, floats).Make(rows);
     }
-
-    /// <summary>More rows of the same kind, without end: the maps are those of the files, the rows are others.</summary>
-    /// <param name="stream">Selects one of many independent sequences of rows.</param>
-    public static IndexMaker MakerOfMore(int floats, int stream = 0) => new(new Random(Seed), new Random(Seed + 1 + stream), floats);
 
     /// <summary>The k nearest rows of each query. The number of queries must be a multiple of 50.</summary>
     public static int[] Exact(float[] values, float[] queries, int floats, int k)

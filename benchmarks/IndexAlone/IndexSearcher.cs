@@ -6,7 +6,7 @@ using MiniMilvus.Index.Ranking;
 namespace MiniMilvus.Benchmarks.IndexAlone;
 
 /// <summary>Asks an index all queries, one after the other, and tells how long it took and what was found.</summary>
-/// <param name="search">What an effort means: ef of a graph, nprobe of lists.</param>
+/// <param name="search">The search for an ef.</param>
 /// <param name="truth">The nearest rows of each query, where not all rows are allowed.</param>
 internal sealed class IndexSearcher(VectorIndex index, IndexData data, Func<int, IndexSearch> search, int[]? truth = null)
 {

@@ -53,9 +53,6 @@ internal sealed class NativePeer : IDisposable
         }
     }
 
-    public static NativePeer? FaissLists(IndexData data, int lists, out string problem) =>
-        Start("faiss-ivf", s_faiss, data, [lists], out problem);
-
     private static NativePeer? Start(string name, string[] options, IndexData data, int[] parameters, out string problem)
     {
         var source = Path.Combine(AppContext.BaseDirectory, "IndexAlone", "native", name + ".cpp");

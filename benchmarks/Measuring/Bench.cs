@@ -11,15 +11,14 @@ internal static class Bench
 
     public static string NewFolder(string name) => Path.Combine(Path.GetTempPath(), $"minimilvus-bench-{name}-{Environment.ProcessId}");
 
-    public static async Task<MilvusCollection> CollectionAsync(
-        MilvusClient client, string name, int dimension = Dim, Dictionary<string, string>? indexParameters = null, int shards = 1)
+    public static async Task<MilvusCollection> CollectionAsync(MilvusClient client, string name, int dimension = Dim, int shards = 1)
     {
         var collection = await client.CreateCollectionAsync(name,
         [
             FieldSchema.Create<long>("id", isPrimaryKey: true),
             FieldSchema.CreateFloatVector("vector", dimension: dimension),
         ], shardsNum: shards);
-        await collection.CreateIndexAsync("vector", IndexType.Hnsw, SimilarityMetricType.L2, extraParams: indexParameters);
+        await collection.CreateIndexAsync("vector", IndexType.Hnsw, SimilarityMetricType.L2);
         await collection.LoadAsync();
         await collection.WaitForCollectionLoadAsync(TimeSpan.FromMilliseconds(2));
         return collection;

@@ -91,8 +91,6 @@ internal sealed class ServerProcess : IAsyncDisposable
         return (lines["write_bytes"], lines["read_bytes"], lines["syscw"], lines["syscr"]);
     }
 
-    public long BytesWritten => checked((long)new ProcessTree(Id).WrittenBytes);
-
     public async Task<double> MetricAsync(string name)
     {
         using var http = new HttpClient();
@@ -100,6 +98,21 @@ internal sealed class ServerProcess : IAsyncDisposable
         return text.Split('\n')
             .Where(l => l.StartsWith(name + " ", StringComparison.Ordinal) || l.StartsWith(name + "{", StringComparison.Ordinal))
             .Sum(l => double.Parse(l[(l.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
+    }
+
+    public async Task WaitForMetricAsync(string name, double atMost)
+    {
+        var timeout = TimeSpan.FromMinutes(5);
+        var began = Stopwatch.GetTimestamp();
+        while (await MetricAsync(name) > atMost)
+        {
+            if (Stopwatch.GetElapsedTime(began) > timeout)
+            {
+                throw new TimeoutException($"{name}: expected at most {atMost} within {timeout}");
+            }
+
+            await Task.Delay(100);
+        }
     }
 
     /// <summary>SIGTERM, then SIGKILL after a minute; the folder stays for the next process.</summary>

@@ -6,8 +6,8 @@ using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Benchmarks.Peers;
 
-/// <summary>An etcd of one or more members with its usual flushes, through this project's own client; a record is a key.</summary>
-internal sealed class EtcdPeer : IPeer
+/// <summary>An etcd cluster with its usual flushes, through this project's own client; a record is a key.</summary>
+internal sealed class EtcdPeer : IAsyncDisposable
 {
     private readonly PeerProcess[] _members;
     private readonly EtcdMetaStore _store;
@@ -21,12 +21,10 @@ internal sealed class EtcdPeer : IPeer
 
     public string Driving => $"{_callers} puts on their way";
 
-    public long BytesFor(int recordBytes) => recordBytes < 64 * 1024 ? 16 << 20 : 64 << 20;
-
     /// <summary>Null when it is not installed.</summary>
     /// <param name="members">Of its cluster, each a process on this machine.</param>
     /// <param name="callers">That wait for their puts at once.</param>
-    public static async Task<EtcdPeer?> TryStartAsync(string folder, int members = 1, int callers = 64)
+    public static async Task<EtcdPeer?> TryStartAsync(string folder, int members, int callers)
     {
         if (BackgroundProcess.Find("etcd") is not { } etcd)
         {
@@ -47,7 +45,7 @@ internal sealed class EtcdPeer : IPeer
         })));
         var told = await PeerProcess.RunAsync(TimeSpan.FromSeconds(10), etcd, "--version");
         var version = told.Split('\n')[0].Replace("etcd Version: ", "", StringComparison.Ordinal);
-        return new EtcdPeer(processes, store!, callers, $"etcd {version}{(members > 1 ? $", {members} members" : "")}");
+        return new EtcdPeer(processes, store!, callers, $"etcd {version}, {members} members");
 
         string[] Command(int member) =>
         [
@@ -59,6 +57,7 @@ internal sealed class EtcdPeer : IPeer
         ];
     }
 
+    /// <summary>Megabytes of acknowledged records per second.</summary>
     public async Task<double> ThroughputAsync(int recordBytes, long bytes)
     {
         var perCaller = (int)(bytes / recordBytes / _callers);
@@ -74,12 +73,6 @@ internal sealed class EtcdPeer : IPeer
                 await PutOneAsync(record);
             }
         }
-    }
-
-    public Task<List<double>> LoneAsync(int recordBytes, int count)
-    {
-        var record = RecordSet.Of(recordBytes, 1)[0];
-        return RecordSet.TimesAsync(count, () => PutOneAsync(record));
     }
 
     public async ValueTask DisposeAsync()

@@ -12,6 +12,16 @@ internal sealed class StartupBenchmark(string program, string folder, float[] ro
 {
     private const int Rounds = 5, FewRows = 100, UnflushedRows = 100_000, WarmUpSeconds = 12;
     private const string Collection = "startup";
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
+
+    // Nothing is sealed, so all rows exist only in the log.
+    private static readonly string[] s_unflushed =
+    [
+        "--streamingNode.segmentRowsMax", "10000000", "--streamingNode.segmentBytesMax", "1073741824",
+        "--dataNode.bufferBytesMax", "4294967296", "--dataNode.sealPressureBytes", "4294967296",
+        "--dataNode.sealIdle", "10:00:00", "--dataNode.sealAgeMax", "10:00:00",
+    ];
+
     private readonly List<(string Name, string Unit, double Value)> _samples = [];
     private double? _warmCpu;
 
@@ -54,7 +64,7 @@ internal sealed class StartupBenchmark(string program, string folder, float[] ro
         using var client = server.Connect();
         var collection = await Bench.CollectionAsync(client, Collection);
         await collection.InsertAsync(Bench.Rows(0, FewRows, rows[..(FewRows * Bench.Dim)]));
-        if (await RecoverBenchmark.OneAsync(collection, rows, 0) is not [0, ..])
+        if (await SearchAsync(collection, rows, 0) is not [0, ..])
         {
             throw new InvalidOperationException("the first search did not find the inserted row");
         }
@@ -77,7 +87,7 @@ internal sealed class StartupBenchmark(string program, string folder, float[] ro
         var (before, clock, searches) = (server.CpuTime, Stopwatch.StartNew(), 0);
         while (clock.Elapsed.TotalSeconds < seconds)
         {
-            await RecoverBenchmark.OneAsync(collection, queries, searches++ % IndexData.Queries);
+            await SearchAsync(collection, queries, searches++ % IndexData.Queries);
         }
 
         return (server.CpuTime - before).TotalMicroseconds / searches;
@@ -85,20 +95,50 @@ internal sealed class StartupBenchmark(string program, string folder, float[] ro
 
     private async Task FillAndKillAsync()
     {
-        await using var server = await ServerProcess.StartProgramAsync(program, folder, false, RecoverBenchmark.Unflushed);
+        await using var server = await ServerProcess.StartProgramAsync(program, folder, false, s_unflushed);
         using var client = server.Connect();
         await Bench.FillAsync(await Bench.CollectionAsync(client, Collection), rows, 1_000, 4);
-        await RecoverBenchmark.GraphsAsync(server);
+        await server.WaitForMetricAsync("minimilvus_querynode_rows_waiting_for_graph", atMost: 1_024);
         await server.KillAsync();
     }
 
     private async Task RecoverAsync()
     {
         var began = Stopwatch.GetTimestamp();
-        await using var server = await ServerProcess.StartProgramAsync(program, folder, false, RecoverBenchmark.Unflushed);
+        await using var server = await ServerProcess.StartProgramAsync(program, folder, false, s_unflushed);
         using var client = server.Connect();
-        var seconds = await RecoverBenchmark.FirstCorrectAsync(began, client.GetCollection(Collection), UnflushedRows, queries, truth);
+        var seconds = await FirstCorrectAsync(began, client.GetCollection(Collection));
         _samples.Add(($"launch to the first correct result with {UnflushedRows:N0} unflushed rows", "ms", 1000 * seconds));
         await server.KillAsync();
+    }
+
+    /// <returns>The seconds from <paramref name="began"/> until the row count is exact and a search finds the nearest row.</returns>
+    private async Task<double> FirstCorrectAsync(long began, MilvusCollection collection)
+    {
+        while (Stopwatch.GetElapsedTime(began) < s_timeout)
+        {
+            try
+            {
+                if (await collection.CountAsync(consistencyLevel: ConsistencyLevel.Strong) == UnflushedRows
+                    && (await SearchAsync(collection, queries, 0)).Contains(truth[0]))
+                {
+                    return Stopwatch.GetElapsedTime(began).TotalSeconds;
+                }
+            }
+            catch (MilvusException e) when (e.IsRetriable)
+            {
+                await Task.Delay(5);
+            }
+        }
+
+        throw new TimeoutException($"expected the collection to be back within {s_timeout}");
+    }
+
+    private static async Task<long[]> SearchAsync(MilvusCollection collection, float[] vectors, int query)
+    {
+        var vector = new ReadOnlyMemory<float>(vectors, query * IndexData.Dimension, IndexData.Dimension);
+        var parameters = new SearchParameters { ConsistencyLevel = ConsistencyLevel.Strong };
+        var found = await collection.SearchAsync("vector", [vector], SimilarityMetricType.L2, IndexData.TopK, parameters);
+        return [.. found.Ids.LongIds!];
     }
 }

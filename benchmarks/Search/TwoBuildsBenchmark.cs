@@ -57,7 +57,10 @@ internal static class TwoBuildsBenchmark
     {
         var collection = await Bench.CollectionAsync(client, "search", data.Floats);
         await Bench.FillAsync(collection, data.ReadRows(), 1_000, 4, data.Floats);
-        await SearchBenchmark.SealAsync(server, collection);
+        await collection.FlushAsync();
+        await collection.WaitForIndexBuildAsync("vector");
+        await server.WaitForMetricAsync("minimilvus_querynode_growing_rows", atMost: 0);
+        await Task.Delay(1_000); // The swap to the index follows its commit.
         var queries = new QuerySet(collection, data.ReadQueries(), data.ReadTruth());
         return new Build(server, queries, await queries.LeastEfAsync(Recall));
     }

@@ -20,7 +20,7 @@ internal static class WalBenchmark
     public const int Turns = 5;
 
     public static async Task RunAsync(
-        Report report, string? only, bool withPeers, IReadOnlyList<string> peers, ObjectStoreTariff tariff, TimeSpan quorumTime)
+        Report report, string? only, IReadOnlyList<string> peers, ObjectStoreTariff tariff, TimeSpan quorumTime)
     {
         var folder = Bench.NewFolder("wal");
         Directory.CreateDirectory(folder);
@@ -60,11 +60,6 @@ internal static class WalBenchmark
             {
                 await WalQuorum.RunAsync(report, folder, quorumTime);
                 return;
-            }
-
-            if (withPeers || only is "peers")
-            {
-                await WalPeers.RunAsync(report, folder);
             }
 
             ArticleTable.Add(report);

@@ -1,4 +1,4 @@
-// What the two indexes of faiss have in common. Debian compiles the library for any x86-64; the distances that it spends its time in are
+// Searches an index of faiss. Debian compiles the library for any x86-64; the distances that it spends its time in are
 // compiled here, for this processor, and take the place of the library's when it is linked.
 #pragma once
 #include <faiss/Index.h>
