@@ -124,12 +124,7 @@ public sealed class BitSet
     }
 
     /// <summary>How many bits are set.</summary>
-    public int Count()
-    {
-        long count = 0;
-        foreach (ulong word in _words) count += BitOperations.PopCount(word);
-        return (int)count;
-    }
+    public int Count() => CountOf(_words);
 
     /// <summary>How many bits are set in the rows first..first+count−1.</summary>
     public int Count(int first, int count)
@@ -139,8 +134,7 @@ public sealed class BitSet
         int end = first + count, firstWord = first >> 6, lastWord = (end - 1) >> 6;
         int total = BitOperations.PopCount(WordWithin(firstWord, first, end));
         if (firstWord == lastWord) return total;
-        foreach (ulong word in _words.AsSpan((firstWord + 1)..lastWord)) total += BitOperations.PopCount(word);
-        return total + BitOperations.PopCount(WordWithin(lastWord, first, end));
+        return total + CountOf(_words.AsSpan((firstWord + 1)..lastWord)) + BitOperations.PopCount(WordWithin(lastWord, first, end));
     }
 
     /// <summary>The first set row at or after <paramref name="row"/>, or −1.</summary>
@@ -150,9 +144,11 @@ public sealed class BitSet
         if (row >= Length) return -1;
         int index = row >> 6;
         ulong word = _words[index] & ulong.MaxValue << row;
-        while (word == 0)
+        if (word == 0)
         {
-            if (++index == _words.Length) return -1;
+            int skipped = _words.AsSpan(index + 1).IndexOfAnyExcept(0UL);
+            if (skipped < 0) return -1;
+            index += 1 + skipped;
             word = _words[index];
         }
 
@@ -166,7 +162,9 @@ public sealed class BitSet
     internal void AndAt(int first, int count, ReadOnlySpan<ulong> bits)
     {
         int shift = first & 63;
-        for (int i = 0, word = first >> 6; i << 6 < count; i++, word++)
+        Span<ulong> aligned = _words.AsSpan(first >> 6, shift == 0 ? count >> 6 : 0);
+        TensorPrimitives.BitwiseAnd(aligned, bits[..aligned.Length], aligned);
+        for (int i = aligned.Length, word = (first >> 6) + i; i << 6 < count; i++, word++)
         {
             ulong cleared = ~bits[i] & (ulong.MaxValue >> Math.Max(0, 64 - count + (i << 6)));
             _words[word] &= ~(cleared << shift);
@@ -185,6 +183,15 @@ public sealed class BitSet
         if (start < first) word &= ulong.MaxValue << first;
         if (end - start < 64) word &= ulong.MaxValue >> (64 - (end - start));
         return word;
+    }
+
+    /// <summary>The rows of one document are adjacent, so a vectorized search skips most of their bitmap.</summary>
+    private static int CountOf(ReadOnlySpan<ulong> words)
+    {
+        int first = words.IndexOfAnyExcept(0UL), count = 0;
+        if (first < 0) return 0;
+        foreach (ulong word in words[first..(words.LastIndexOfAnyExcept(0UL) + 1)]) count += BitOperations.PopCount(word);
+        return count;
     }
 
     private void SetMaskedBits(int index, ulong mask, bool value) => _words[index] = value ? _words[index] | mask : _words[index] & ~mask;

@@ -152,9 +152,13 @@ public static class ExactScan
         private void ScanWithBitmap<TMetric>(Scorer<ContiguousRows, TMetric> scorer, int runFirst, int first, int end, ref TopKHeap heap)
             where TMetric : struct, IMetric
         {
-            for (int index = first >> 6; index << 6 < end; index++)
+            ReadOnlySpan<ulong> words = bits!.Words[..((end + 63) >> 6)];
+            for (int index = first >> 6; index < words.Length; index++)
             {
-                ulong word = bits!.WordWithin(index, first, end);
+                int skipped = words[index] != 0 ? 0 : words[index..].IndexOfAnyExcept(0UL);
+                if (skipped < 0) return;
+                index += skipped;
+                ulong word = bits.WordWithin(index, first, end);
                 for (ulong toPrefetch = word; toPrefetch != 0 && word != ulong.MaxValue; toPrefetch &= toPrefetch - 1)
                     scorer.Prefetch((index << 6) + BitOperations.TrailingZeroCount(toPrefetch) - runFirst);
                 for (; word != 0; word &= word - 1)
