@@ -57,6 +57,21 @@ public sealed class QueryPageTests
         static bool Holds(PrimaryKey a, string op, PrimaryKey b) => op.Contains("<=>"[1 + Math.Sign(a.CompareTo(b))]);
     }
 
+    [Fact]
+    public async Task Prefix_of_a_key_is_found_without_a_scan()
+    {
+        var keys = RandomKeys(isText: true);
+        var segments = SegmentsOf(keys);
+        foreach (var prefix in s_pieces.SelectMany(_ => s_pieces, (a, b) => a + b).Append("none"))
+        {
+            Assert.Equal(
+                Expected(keys, n => keys[n].Text!.StartsWith(prefix, StringComparison.Ordinal)).Take(Limit),
+                await QueryAsync(segments, $"id like {Literal(new PrimaryKey(prefix + "%"))}"));
+        }
+
+        Assert.Equal(0, _scanned);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -1,5 +1,8 @@
+using System.Buffers;
 using System.Globalization;
 using System.Numerics;
+using System.Text;
+using System.Text.Unicode;
 using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Core.Expressions;
@@ -23,6 +26,9 @@ public readonly record struct FilterValue
     public static readonly FilterValue Other = new(FilterValueKind.Other, 0, null);
     public static readonly FilterValue Missing = new(FilterValueKind.Missing, 0, null);
     public static readonly FilterValue Undefined = new(FilterValueKind.Undefined, 0, null);
+
+    /// <summary>Stands for a string whose UTF-8 bytes are returned separately.</summary>
+    internal static readonly FilterValue Utf8Text = new(FilterValueKind.Text, 0, null);
 
     public FilterValueKind Kind { get; }
     public bool IsNumber => Kind is FilterValueKind.Int or FilterValueKind.Float;
@@ -67,6 +73,18 @@ public readonly record struct FilterValue
         // 1 and 1.0 are one number.
         var same = elements.Select(e => e.Kind == FilterValueKind.Float && AreEqual(e, Of((long)e.Number)) ? Of((long)e.Number) : e);
         return new(FilterValueKind.Array, 0, FilterWriter.Write([.. same]));
+    }
+
+    /// <summary>Null unless this is a string that UTF-8 can represent. An escape can spell half of a surrogate pair.</summary>
+    internal byte[]? ToUtf8()
+    {
+        if (Kind != FilterValueKind.Text)
+        {
+            return null;
+        }
+
+        var bytes = new byte[Encoding.UTF8.GetByteCount(Text)];
+        return Utf8.FromUtf16(Text, bytes, out _, out _, replaceInvalidSequences: false) == OperationStatus.Done ? bytes : null;
     }
 
     /// <summary>True when both have the same kind (all numbers are one kind) and are equal.</summary>

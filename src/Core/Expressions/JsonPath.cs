@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
 using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Core.Expressions;
@@ -25,6 +26,30 @@ public sealed class JsonPath(ImmutableArray<JsonStep> steps)
         {
             if (!TryFind(ref reader)) return FilterValue.Null;
             return withArrays && reader.TokenType == JsonTokenType.StartArray ? Array(ref reader) : Value(ref reader);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return FilterValue.Null;
+        }
+    }
+
+    /// <summary>Reads the value at the end of the path without decoding a string: it is <see cref="FilterValue.Utf8Text"/>.</summary>
+    internal FilterValue Read(ReadOnlySpan<byte> document, out ReadOnlySpan<byte> utf8)
+    {
+        utf8 = default;
+        var reader = Open(document);
+        try
+        {
+            if (!TryFind(ref reader)) return FilterValue.Null;
+            if (reader.TokenType != JsonTokenType.String) return Value(ref reader);
+            utf8 = reader.ValueSpan;
+            if (reader.ValueIsEscaped)
+            {
+                var unescaped = new byte[utf8.Length];
+                utf8 = unescaped.AsSpan(0, reader.CopyString(unescaped));
+            }
+
+            return Utf8.IsValid(utf8) ? FilterValue.Utf8Text : FilterValue.Null;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {

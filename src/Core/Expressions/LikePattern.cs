@@ -3,60 +3,36 @@ using System.Text;
 namespace MiniMilvus.Core.Expressions;
 
 /// <summary>
-/// A compiled LIKE pattern: <c>%</c> any run, <c>_</c> any one character; a <c>\</c> before one of them or before another <c>\</c> takes
-/// that as it is. Matching never backtracks further than the last <c>%</c>, so it costs at most text × pattern.
+/// A compiled LIKE pattern, which is matched on UTF-8 bytes. <c>%</c> matches any text and <c>_</c> any one character. A <c>\</c> escapes
+/// either of them, or another <c>\</c>.
+/// <code>
+/// pattern    a_c % de % f__
+/// pieces     ["a", "c"]  ["de"]  ["f", "", ""]     the literals of a piece are one character apart
+/// </code>
+/// The first piece must start the text and the last must end it. The others take their leftmost match, so a piece is never matched twice
+/// at one position, and the cost is at most text × pattern.
 /// </summary>
 public sealed record LikePattern
 {
     private const char Any = '%';
     private const char One = '_';
-    private readonly char[] _characters;
-    private readonly bool[] _isLiteral;
-    private readonly bool _isPrefix;
 
-    /// <summary>The UTF-8 text between the <c>%</c> signs. Null if the pattern has a <c>_</c> or a surrogate, or no <c>%</c>.</summary>
-    private readonly byte[][]? _pieces;
+    /// <summary>Never occurs in UTF-8. It replaces a literal with half of a surrogate pair, which matches no text.</summary>
+    private const byte InvalidByte = 0xFF;
+
+    private readonly byte[][][] _pieces;
+
+    /// <summary>The number of characters that the last piece matches.</summary>
+    private readonly int _lastPieceLength;
 
     public LikePattern(string text)
     {
         Text = text;
-        var characters = new StringBuilder(text.Length);
-        var literal = new List<bool>(text.Length);
-        for (var i = 0; i < text.Length; i++)
-        {
-            var escaped = text[i] == '\\' && i + 1 < text.Length && text[i + 1] is Any or One or '\\';
-            i += escaped ? 1 : 0;
-            var isLiteral = escaped || text[i] is not (Any or One);
-            if (!isLiteral && text[i] == Any && literal.Count > 0 && !literal[^1] && characters[^1] == Any)
-            {
-                continue;
-            }
-
-            characters.Append(text[i]);
-            literal.Add(isLiteral);
-        }
-
-        _characters = characters.ToString().ToCharArray();
-        _isLiteral = [.. literal];
-        var wild = Array.IndexOf(_isLiteral, false);
-        if (wild < 0)
-        {
-            wild = _characters.Length;
-        }
-
-        Prefix = new string(_characters, 0, wild);
-        _isPrefix = wild == _characters.Length - 1 && _characters[wild] == Any;
-        int[] wildcards = [.. Enumerable.Range(0, _characters.Length).Where(i => !_isLiteral[i])];
-        _pieces = wildcards.Length == 0 || !wildcards.All(IsAny) || text.Any(char.IsSurrogate) ? null :
-        [
-            .. wildcards.Prepend(-1).Zip([.. wildcards, _characters.Length], (a, b) => Encoding.UTF8.GetBytes(_characters[(a + 1)..b])),
-        ];
+        var pieces = Split(text);
+        Prefix = pieces[0][0];
+        _pieces = [.. pieces.Select(literals => literals.Select(Encode).ToArray())];
+        _lastPieceLength = pieces[^1].Sum(literal => literal.EnumerateRunes().Count()) + pieces[^1].Count - 1;
     }
-
-    /// <summary>The pattern that matches every text with this prefix.</summary>
-    internal static LikePattern StartingWith(string prefix) => new(
-        prefix.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("%", "\\%", StringComparison.Ordinal)
-            .Replace("_", "\\_", StringComparison.Ordinal) + Any);
 
     /// <summary>The pattern as written.</summary>
     public string Text { get; }
@@ -64,78 +40,43 @@ public sealed record LikePattern
     /// <summary>What every match begins with.</summary>
     public string Prefix { get; }
 
-    public bool IsMatch(string value) => IsMatch(value, CancellationToken.None);
-
-    public bool IsMatch(string value, CancellationToken ct)
-    {
-        if (_isPrefix)
-        {
-            return value.StartsWith(Prefix, StringComparison.Ordinal);
-        }
-
-        int at = 0, pattern = 0, retryPattern = -1, retryAt = 0;
-        while (at < value.Length)
-        {
-            if (pattern < _characters.Length && IsAny(pattern))
-            {
-                retryPattern = ++pattern;
-                retryAt = at;
-            }
-            else if (pattern < _characters.Length && !_isLiteral[pattern])
-            {
-                at += Width(value, at);
-                pattern++;
-            }
-            else if (pattern < _characters.Length && _characters[pattern] == value[at])
-            {
-                at++;
-                pattern++;
-            }
-            else if (retryPattern >= 0)
-            {
-                ct.ThrowIfCancellationRequested();
-                pattern = retryPattern;
-                retryAt += Width(value, retryAt);
-                at = retryAt;
-            }
-            else
-            {
-                return false;
-            }
-        }
-
-        while (pattern < _characters.Length && IsAny(pattern))
-        {
-            pattern++;
-        }
-
-        return pattern == _characters.Length;
-    }
+    internal ReadOnlySpan<byte> Utf8Prefix => _pieces[0][0];
 
     /// <summary>Whether the pattern is <see cref="Prefix"/> followed by <c>%</c>.</summary>
-    internal bool IsPrefix => _isPrefix;
+    internal bool IsPrefix => _pieces is [[_], [[]]];
+
+    /// <summary>The pattern that matches every text with this prefix.</summary>
+    internal static LikePattern StartingWith(string prefix) => new(
+        prefix.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("%", "\\%", StringComparison.Ordinal)
+            .Replace("_", "\\_", StringComparison.Ordinal) + Any);
+
+    public bool IsMatch(string value) => IsMatch(value, CancellationToken.None);
+
+    public bool IsMatch(string value, CancellationToken ct) => IsMatch(Encoding.UTF8.GetBytes(value), ct);
 
     internal bool IsMatch(ReadOnlySpan<byte> utf8, CancellationToken ct)
     {
-        if (_pieces is not [var first, .., var last])
-        {
-            return IsMatch(Encoding.UTF8.GetString(utf8), ct);
-        }
-
-        if (!utf8.StartsWith(first) || !utf8[first.Length..].EndsWith(last))
+        if (!TrySkip(ref utf8, _pieces[0]))
         {
             return false;
         }
 
-        utf8 = utf8[first.Length..^last.Length];
-        foreach (var piece in _pieces.AsSpan(1..^1))
+        if (_pieces.Length == 1)
         {
-            if (utf8.IndexOf(piece) is not (>= 0 and var at))
+            return utf8.IsEmpty;
+        }
+
+        if (_lastPieceLength > 0 && !TryTrimLastPiece(ref utf8))
+        {
+            return false;
+        }
+
+        for (var i = 1; i < _pieces.Length - 1; i++)
+        {
+            if (!TryFind(ref utf8, _pieces[i], ct))
             {
                 return false;
             }
-
-            utf8 = utf8[(at + piece.Length)..];
         }
 
         return true;
@@ -145,8 +86,107 @@ public sealed record LikePattern
 
     public override int GetHashCode() => Text.GetHashCode(StringComparison.Ordinal);
 
-    private bool IsAny(int index) => !_isLiteral[index] && _characters[index] == Any;
+    /// <summary>Moves a <c>_</c> that follows a <c>%</c> in front of it, so that each piece to be searched starts with a literal.</summary>
+    private static List<List<string>> Split(string pattern)
+    {
+        List<List<string>> pieces = [[]];
+        var literal = new StringBuilder();
+        for (var i = 0; i < pattern.Length; i++)
+        {
+            var followsAny = pieces.Count > 1 && pieces[^1].Count == 0 && literal.Length == 0;
+            switch (pattern[i])
+            {
+                case '\\' when i + 1 < pattern.Length && pattern[i + 1] is Any or One or '\\':
+                    literal.Append(pattern[++i]);
+                    break;
+                case Any when followsAny:
+                    break;
+                case Any:
+                    EndLiteral();
+                    pieces.Add([]);
+                    break;
+                case One when followsAny:
+                    pieces[^2].Add("");
+                    break;
+                case One:
+                    EndLiteral();
+                    break;
+                default:
+                    literal.Append(pattern[i]);
+                    break;
+            }
+        }
 
-    private static int Width(string value, int at) =>
-        char.IsHighSurrogate(value[at]) && at + 1 < value.Length && char.IsLowSurrogate(value[at + 1]) ? 2 : 1;
+        EndLiteral();
+        return pieces;
+
+        void EndLiteral()
+        {
+            pieces[^1].Add(literal.ToString());
+            literal.Clear();
+        }
+    }
+
+    private static byte[] Encode(string literal) => FilterValue.Of(literal).ToUtf8() ?? [InvalidByte];
+
+    /// <summary>If the text starts with the piece, removes that part.</summary>
+    private static bool TrySkip(ref ReadOnlySpan<byte> text, byte[][] piece)
+    {
+        var rest = text;
+        for (var i = 0; i < piece.Length; i++)
+        {
+            if (i > 0)
+            {
+                if (rest.IsEmpty)
+                {
+                    return false;
+                }
+
+                Rune.DecodeFromUtf8(rest, out _, out var width);
+                rest = rest[width..];
+            }
+
+            if (!rest.StartsWith(piece[i]))
+            {
+                return false;
+            }
+
+            rest = rest[piece[i].Length..];
+        }
+
+        text = rest;
+        return true;
+    }
+
+    /// <summary>Removes the text up to the end of the piece's first match.</summary>
+    private static bool TryFind(ref ReadOnlySpan<byte> text, byte[][] piece, CancellationToken ct)
+    {
+        for (var at = text.IndexOf(piece[0]); at >= 0; at = text.IndexOf(piece[0]))
+        {
+            text = text[at..];
+            if (TrySkip(ref text, piece))
+            {
+                return true;
+            }
+
+            ct.ThrowIfCancellationRequested();
+            text = text[1..];
+        }
+
+        return false;
+    }
+
+    private bool TryTrimLastPiece(ref ReadOnlySpan<byte> text)
+    {
+        var start = text.Length;
+        for (var i = 0; i < _lastPieceLength && start > 0; i++)
+        {
+            Rune.DecodeLastFromUtf8(text[..start], out _, out var width);
+            start -= width;
+        }
+
+        var end = text[start..];
+        text = text[..start];
+        return TrySkip(ref end, _pieces[^1]);
+    }
 }

@@ -13,6 +13,9 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
     /// <summary>Looking up a constant costs as much as testing this many values.</summary>
     private const int TestsPerLookup = 8;
 
+    /// <summary>A columnar condition handles this many rows in the time of one test.</summary>
+    private const int ColumnarRowsPerTest = 16;
+
     private static readonly ConstantOperand s_emptyArray = new(FilterValue.OfArray([]));
 
     public IndexedValue Key => key;
@@ -61,17 +64,27 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
         FilterValue Round(FilterValue value) => PredicateCompiler.ToFieldPrecision(key.Field, value);
     }
 
-    /// <param name="ranges">The index keys outside of which no row matches, or null.</param>
-    public static PredicateNode Prefiltered(PredicateNode scan, FieldOperand operand, ValueRange[]? ranges) =>
-        ranges is null ? scan : new ByRange(scan, new IndexedValue(operand.Field, []), ranges);
+    /// <param name="ranges">The index keys outside of which no row matches.</param>
+    /// <param name="window">Intersects the bounding box of every row that matches.</param>
+    public static PredicateNode Prefiltered(PredicateNode scan, FieldOperand operand, ValueRange[] ranges, BoundingBox window) =>
+        new ByRange(scan, new IndexedValue(operand.Field, []), ranges, window);
 
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into) => scan.Evaluate(batch, into);
 
     /// <summary>The cost of <see cref="Mark"/>, in rows tested.</summary>
     public abstract long CostOf(ValueBlock block);
 
+    /// <summary>Whether <see cref="Mark"/> costs no more than a scan of some of the block's rows.</summary>
+    public bool IsCheaperThanScan(ValueBlock block, int rows)
+    {
+        long scanCost = 2L * rows; // Selected rows are copied, and then tested.
+        if (!IsRowWise) scanCost = Math.Min(scanCost, TestsPerLookup + (block.Rows / ColumnarRowsPerTest));
+        return rows > 0 && CostOf(block) <= scanCost;
+    }
+
     /// <summary>Sets the bits of the block's matching rows in an empty bitmap. Bits past the last row are undefined.</summary>
-    public abstract void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop);
+    /// <returns>The number of values that were tested or looked up.</returns>
+    public abstract int Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop);
 
     private static IndexedValue LengthOf(JsonOperand array) => new(array.Field, array.Path) { IsLength = true };
 
@@ -101,37 +114,46 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
         private RowNode? _test = key.IsLength ? null : scan as RowNode; // A scan for x == [] compares arrays, not lengths.
 
         public override long CostOf(ValueBlock block) => like is { IsPrefix: false }
-            ? PrefixIn(block).GetOffsetAndLength(block.Values.Count).Length
+            ? block.Values.CodesOf(like).GetOffsetAndLength(block.Values.Count).Length
             : Math.Min(block.Values.Count, TestsPerLookup * constants?.Length ?? int.MaxValue);
 
-        public override void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
+        public override int Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
         {
             Func<int, bool> matches = (_test ??= compile()).Bind(block.Values, stop);
-            int first = -1;
-            foreach (int code in IntervalStarts(block))
+            var (starts, singles) = IntervalsOf(block);
+            int first = -1, work = singles.End.Value > 0 ? 0 : constants?.Length ?? 0;
+            for (int code = 0, next = 0; code < block.Values.Count; work++)
             {
                 stop.ThrowIfCancellationRequested();
-                bool isMatch = code < block.Values.Count && matches(code);
+                bool isMatch = matches(code);
                 if (!isMatch && first >= 0) block.Mark(first..code, bits);
                 first = !isMatch ? -1 : first < 0 ? code : first;
+
+                while (starts[next] <= code) next++;
+                code = code >= singles.Start.Value && code < singles.End.Value ? code + 1 : starts[next];
             }
+
+            if (first >= 0) block.Mark(first..block.Values.Count, bits);
+            return work;
         }
 
-        private Range PrefixIn(ValueBlock block) => block.Values.CodesOf(ValueRange.Prefix(like!.Prefix));
-
-        /// <summary>Ascending, and ending with the size of the dictionary.</summary>
-        private IEnumerable<int> IntervalStarts(ValueBlock block)
+        /// <returns>
+        /// The first code of each interval, ascending and followed by the size of the dictionary, and the codes that each need a test.
+        /// </returns>
+        private (List<int> Starts, Range Singles) IntervalsOf(ValueBlock block)
         {
-            if (CostOf(block) == block.Values.Count) return Enumerable.Range(0, block.Values.Count + 1);
+            if (CostOf(block) == block.Values.Count) return ([block.Values.Count], ..block.Values.Count);
             List<int> starts = [.. block.Values.TypeStarts, block.Values.Count];
-            foreach (Range codes in like is null ? constants!.Value.Select(block.Values.CodesOf) : [PrefixIn(block)])
+            Range prefixed = like is null ? default : block.Values.CodesOf(like);
+            starts.AddRange(prefixed.Start.Value, prefixed.End.Value);
+            foreach (FilterValue constant in constants!.Value)
             {
-                (int first, int count) = codes.GetOffsetAndLength(block.Values.Count);
-                starts.AddRange(like is { IsPrefix: false } ? Enumerable.Range(first, count + 1) : [first, first + count]);
+                Range codes = block.Values.CodesOf(constant);
+                starts.AddRange(codes.Start.Value, codes.End.Value);
             }
 
             starts.Sort();
-            return starts;
+            return (starts, like is { IsPrefix: false } ? prefixed : default);
         }
     }
 
@@ -139,7 +161,7 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
     {
         public override long CostOf(ValueBlock block) => 2L * filter.Values.Length;
 
-        public override void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
+        public override int Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
         {
             Span<ulong> next = stackalloc ulong[bits.Length];
             for (int i = 0; i < filter.Values.Length; i++)
@@ -152,21 +174,31 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
                 next.Clear();
             }
 
-            if (!isNegated) return;
+            if (!isNegated) return filter.Values.Length;
             block.Mark(block.Values.CodesOf(FilterValue.Null), bits); // A null matches neither the condition nor its negation.
             TensorPrimitives.OnesComplement<ulong>(bits, bits);
+            return filter.Values.Length + 1;
         }
     }
 
-    private sealed class ByRange(PredicateNode scan, IndexedValue key, ValueRange[] ranges) : IndexedNode(scan, key)
+    private sealed class ByRange(PredicateNode scan, IndexedValue key, ValueRange[] ranges, BoundingBox window) : IndexedNode(scan, key)
     {
         public override bool IsExact => false;
 
-        public override long CostOf(ValueBlock block) => ranges.Sum(range => block.Find(range).Length);
+        public override long CostOf(ValueBlock block) => ranges.Sum(range => block.RowsOfNumbers(range).Length);
 
-        public override void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
+        public override int Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
         {
-            foreach (ValueRange range in ranges) ValueBlock.Mark(block.Find(range).Span, bits);
+            ReadOnlySpan<BoundingBox> boxes = block.Boxes;
+            foreach (ValueRange range in ranges)
+            {
+                foreach (ushort row in block.RowsOfNumbers(range))
+                {
+                    if (boxes[row].Intersects(window)) bits[row >> 6] |= 1UL << row;
+                }
+            }
+
+            return ranges.Length;
         }
     }
 }

@@ -1,6 +1,3 @@
-using System.Buffers;
-using System.Text;
-using System.Text.Unicode;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -38,9 +35,23 @@ internal sealed class KeyBounds
             return;
         }
 
-        bool isBound = filter is CompareFilter f
-            && (TryTighten(f.Left, f.Operator, f.Right) || TryTighten(f.Right, PredicateCompiler.Mirror(f.Operator), f.Left));
+        bool isBound = filter switch
+        {
+            CompareFilter f => TryTighten(f.Left, f.Operator, f.Right) || TryTighten(f.Right, PredicateCompiler.Mirror(f.Operator), f.Left),
+            LikeFilter f => TryTighten(f.Operand, f.Pattern),
+            _ => false,
+        };
         (isBound ? _comparisons : _others).Add(node);
+    }
+
+    private bool TryTighten(FilterOperand operand, LikePattern pattern)
+    {
+        if (!pattern.IsPrefix || operand is not FieldOperand { Field.IsPrimaryKey: true, Kind: FilterValueKind.Text }) return false;
+
+        byte[] end = [.. pattern.Utf8Prefix, byte.MaxValue]; // Above every byte of UTF-8.
+        Lower = Tighter(Lower, new KeyBound(new EncodedKey(end.AsMemory(..^1)), IsInclusive: true), direction: 1);
+        Upper = Tighter(Upper, new KeyBound(new EncodedKey(end), IsInclusive: false), direction: -1);
+        return true;
     }
 
     private bool TryTighten(FilterOperand left, CompareOperator op, FilterOperand right)
@@ -63,10 +74,6 @@ internal sealed class KeyBounds
     private static EncodedKey? Encode(FieldSchema field, FilterValue value)
     {
         if (field.Type == DataType.Int64) return value.Kind == FilterValueKind.Int ? new EncodedKey(value.Int) : null;
-        var bytes = new byte[Encoding.UTF8.GetByteCount(value.Text)];
-        return value.Kind == FilterValueKind.Text
-            && Utf8.FromUtf16(value.Text, bytes, out _, out _, replaceInvalidSequences: false) == OperationStatus.Done
-            ? new EncodedKey(bytes)
-            : null;
+        return value.ToUtf8() is { } bytes ? new EncodedKey(bytes) : null;
     }
 }

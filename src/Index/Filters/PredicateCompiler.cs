@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using System.Text;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Schema;
 
@@ -51,7 +50,9 @@ internal static class PredicateCompiler
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional geometry package.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static PredicateNode CompileSpatial(SpatialFilter filter, bool isNegated) =>
-        IndexedNode.Prefiltered(new SpatialNode(filter, isNegated), filter.Operand, isNegated ? null : SpatialNode.KeyRanges(filter));
+        isNegated || SpatialNode.KeyRanges(filter) is not { } ranges
+            ? new SpatialNode(filter, isNegated)
+            : IndexedNode.Prefiltered(new SpatialNode(filter, isNegated), filter.Operand, ranges, SpatialNode.WindowOf(filter));
 
     private static PredicateNode CompileComparison(CompareFilter filter, bool isNegated)
     {
@@ -77,15 +78,14 @@ internal static class PredicateCompiler
         // An integer constant that a double cannot represent exactly is compared row by row instead.
         DataType.Double when value.IsNumber && FilterValue.AreEqual(value, FilterValue.Of(value.Number)) =>
             new ScalarCompareNode<double>(field.Id, op, value.Number, isNegated),
-        // An escape can spell half of a surrogate pair, which UTF-8 cannot represent.
-        DataType.VarChar or DataType.String when value.Kind == FilterValueKind.Text && !value.Text.Any(char.IsSurrogate) =>
-            new TextNode(field.Id, TextComparison(op, value), isNegated),
+        DataType.VarChar or DataType.String when TextComparison(op, value) is { } test => new TextNode(field.Id, test, isNegated),
         _ => null,
     };
 
-    private static Func<ReadOnlySpan<byte>, CancellationToken, bool> TextComparison(CompareOperator op, FilterValue value)
+    /// <summary>Compares UTF-8 text with a constant. Null if the constant has no such form.</summary>
+    public static Func<ReadOnlySpan<byte>, CancellationToken, bool>? TextComparison(CompareOperator op, FilterValue value)
     {
-        byte[] text = Encoding.UTF8.GetBytes(value.Text);
+        if (value.ToUtf8() is not { } text) return null;
         return op switch
         {
             CompareOperator.Equal => (rowText, _) => rowText.SequenceEqual(text),

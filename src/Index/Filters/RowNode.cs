@@ -39,13 +39,19 @@ internal sealed class CompareRowNode(FilterOperand left, CompareOperator op, Fil
 {
     private readonly bool _isFloat32 = left.FitsSingle && right.FitsSingle && left is not ConstantOperand;
 
+    private readonly Func<ReadOnlySpan<byte>, CancellationToken, bool>? _textTest =
+        right is ConstantOperand constant ? PredicateCompiler.TextComparison(op, constant.Value) : null;
+
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
     {
         RowOperand a = RowOperand.Bind(left, batch, _isFloat32, withArrays: right.Kind == FilterValueKind.Array);
         RowOperand b = RowOperand.Bind(right, batch, _isFloat32);
         return row =>
         {
-            FilterValue x = a.At(row), y = b.At(row);
+            ReadOnlySpan<byte> utf8 = default;
+            FilterValue x = _textTest is null ? a.At(row) : a.At(row, out utf8);
+            if (_textTest is not null && x.Kind == FilterValueKind.Text) return _textTest(utf8, default);
+            FilterValue y = b.At(row);
             return x.Kind == FilterValueKind.None || y.Kind == FilterValueKind.None ? null : FilterValue.Holds(x, op, y);
         };
     }
@@ -58,7 +64,8 @@ internal sealed class InRowNode(FilterOperand operand, ConstantSet set, bool isN
         RowOperand reader = RowOperand.Bind(operand, batch, isFloat32);
         return row =>
         {
-            FilterValue value = reader.At(row);
+            FilterValue value = reader.At(row, out ReadOnlySpan<byte> utf8);
+            if (value.Kind == FilterValueKind.Text) return set.Contains(utf8);
             return value.Kind == FilterValueKind.None ? null : set.Contains(value);
         };
     }
@@ -72,8 +79,8 @@ internal sealed class LikeRowNode(FilterOperand operand, LikePattern pattern, bo
         CancellationToken stop = batch.Stop;
         return row =>
         {
-            FilterValue value = reader.At(row);
-            return value.Kind == FilterValueKind.None ? null : value.Kind == FilterValueKind.Text && pattern.IsMatch(value.Text, stop);
+            FilterValueKind kind = reader.At(row, out ReadOnlySpan<byte> utf8).Kind;
+            return kind == FilterValueKind.None ? null : kind == FilterValueKind.Text && pattern.IsMatch(utf8, stop);
         };
     }
 }

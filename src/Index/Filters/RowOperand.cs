@@ -1,3 +1,4 @@
+using System.Text;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -9,6 +10,14 @@ namespace MiniMilvus.Index.Filters;
 internal abstract class RowOperand
 {
     public abstract FilterValue At(int row);
+
+    /// <summary>Returns the content of a string only as bytes, which saves decoding it.</summary>
+    public virtual FilterValue At(int row, out ReadOnlySpan<byte> utf8)
+    {
+        FilterValue value = At(row);
+        utf8 = value.Kind == FilterValueKind.Text ? Encoding.UTF8.GetBytes(value.Text) : [];
+        return value;
+    }
 
     /// <param name="isFloat32">Whether to round constants and arithmetic results to 32-bit floats.</param>
     /// <param name="withArrays">Whether to read the content of JSON arrays, which is needed to compare them with an array constant.</param>
@@ -50,6 +59,8 @@ internal abstract class RowOperand
     private sealed class DictionaryValue(ValueDictionary values) : RowOperand
     {
         public override FilterValue At(int row) => values[row];
+
+        public override FilterValue At(int row, out ReadOnlySpan<byte> utf8) => values.At(row, out utf8);
     }
 
     private sealed class DictionaryLength(ValueDictionary lengths) : RowOperand
@@ -79,6 +90,14 @@ internal abstract class RowOperand
         {
             if (column.IsNull(row)) return FilterValue.Null;
             FilterValue value = path.Read(column.At(row).Span, withArrays);
+            return value.Kind == FilterValueKind.None ? missingValue : value;
+        }
+
+        public override FilterValue At(int row, out ReadOnlySpan<byte> utf8)
+        {
+            utf8 = default;
+            if (column.IsNull(row)) return FilterValue.Null;
+            FilterValue value = path.Read(column.At(row).Span, out utf8);
             return value.Kind == FilterValueKind.None ? missingValue : value;
         }
     }

@@ -58,6 +58,9 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
     /// <summary>The rows tested without an index, once per condition. Deferred tests are few, and are not counted.</summary>
     public long RowsScanned { get; private set; }
 
+    /// <summary>The values that were tested or looked up in indexes.</summary>
+    public long ValuesTested { get; private set; }
+
     /// <summary>Estimates the cost of a condition, in rows tested.</summary>
     public static long CostOf(PredicateNode node, IFilterSource segment, int rows) => node switch
     {
@@ -187,12 +190,12 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         {
             if (end == rows.Length) break;
             end = Math.Min(block.End, rows.Length);
-            bool usesIndex = rows.Count(block.FirstRow, end - block.FirstRow) is > 0 and var left && node.CostOf(block) <= 2L * left;
+            bool usesIndex = node.IsCheaperThanScan(block, rows.Count(block.FirstRow, end - block.FirstRow));
             if (usesIndex)
             {
                 Span<ulong> bits = buffer[..ColumnPredicate.WordsFor(block.Rows)];
                 bits.Clear();
-                node.Mark(block, bits, stop);
+                ValuesTested += node.Mark(block, bits, stop);
                 rows.AndAt(block.FirstRow, end - block.FirstRow, bits);
             }
 

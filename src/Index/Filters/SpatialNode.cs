@@ -38,6 +38,10 @@ internal sealed class SpatialNode(SpatialFilter filter, bool isNegated) : RowNod
         ];
     }
 
+    /// <summary>A box that the bounding box of every match intersects. A distance has none, because edges on a sphere are curved.</summary>
+    public static BoundingBox WindowOf(SpatialFilter filter) =>
+        filter.Predicate == SpatialPredicate.DWithin ? BoundingBox.Unbounded : WktBounds.BoxOf(filter.Shape);
+
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
     {
         RowOperand operand = RowOperand.Bind(filter.Operand, batch);

@@ -38,7 +38,7 @@ public sealed class ValueBlock
     /// <summary>The number of (value, row) pairs. A row that holds an array contributes one pair per element.</summary>
     public int Count { get; }
 
-    public long Bytes => Values.Bytes + Elements.Bytes + (2L * _codes.Length) + 600;
+    public long Bytes => Values.Bytes + Elements.Bytes + (2L * _codes.Length) + ((long)BoundingBox.Bytes * Boxes.Length) + 600;
 
     /// <summary>One value for every row, as a filter sees it. That includes nulls, missing keys and objects.</summary>
     internal ValueDictionary Values { get; }
@@ -46,21 +46,27 @@ public sealed class ValueBlock
     /// <summary>The elements of the rows that hold arrays.</summary>
     internal ValueDictionary Elements { get; }
 
+    /// <summary>For a geometry field, the bounding box of each row. Otherwise empty.</summary>
+    internal BoundingBox[] Boxes { get; init; } = [];
+
     /// <summary>The rows with a value or an element in the range, relative to <see cref="FirstRow"/>.</summary>
     public ReadOnlyMemory<ushort> Find(ValueRange range)
     {
         var rows = new List<ushort>();
         foreach (ValueDictionary values in (ValueDictionary[])[Values, Elements])
         {
-            rows.AddRange(values.RowsOf(range.IsText ? values.CodesOf(range) : NumbersLike(FilterValue.Of(0L), values)));
-            rows.AddRange(range.IsText ? [] : values.RowsOf(NumbersLike(FilterValue.Of(true), values)));
+            rows.AddRange(values.RowsOf(range.IsText ? values.CodesOf(range) : NumbersLike(FilterValue.Of(0L), values, range)));
+            rows.AddRange(range.IsText ? [] : values.RowsOf(NumbersLike(FilterValue.Of(true), values, range)));
         }
 
         return rows.ToArray();
-
-        Range NumbersLike(FilterValue like, ValueDictionary values) =>
-            values.CodesOf(like, v => ValueRange.NumberOf(v) < range.Low, v => ValueRange.NumberOf(v) > range.High);
     }
+
+    /// <summary>The rows whose value is a number in the range.</summary>
+    internal ReadOnlySpan<ushort> RowsOfNumbers(ValueRange range) => Values.RowsOf(NumbersLike(FilterValue.Of(0L), Values, range));
+
+    private static Range NumbersLike(FilterValue like, ValueDictionary values, ValueRange range) =>
+        values.CodesOf(like, v => ValueRange.NumberOf(v) < range.Low, v => ValueRange.NumberOf(v) > range.High);
 
     /// <summary>Sets the bits of the rows with these codes of <see cref="Values"/>. Bits past the last row may be set too.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -1,5 +1,6 @@
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Values;
 
@@ -14,6 +15,7 @@ public sealed class ValueBlockBuilder(int firstRow)
 
     private readonly ValueDictionary.Builder _values = new(), _elements = new();
     private readonly List<FilterValue> _rowElements = [];
+    private readonly List<BoundingBox> _boxes = [];
 
     public int Rows { get; private set; }
 
@@ -30,6 +32,12 @@ public sealed class ValueBlockBuilder(int firstRow)
             if (FilterValue.AreEqual(element, element)) _elements.Add(element, Rows, 0); // Objects and nulls equal no constant.
         }
 
+        if (indexed.Field.WireType == DataType.Geometry)
+        {
+            // A row without a value may have the field's default.
+            _boxes.Add(column is null || column.IsNull(row) ? BoundingBox.Unbounded : WktBounds.BoxOf(column.ValueAt(row).Text));
+        }
+
         Rows++;
     }
 
@@ -40,8 +48,9 @@ public sealed class ValueBlockBuilder(int firstRow)
         ArgumentOutOfRangeException.ThrowIfGreaterThan(block.Rows, ValueBlock.RowsMax - Rows);
         _values.Add(block.Values, Rows);
         _elements.Add(block.Elements, Rows);
+        _boxes.AddRange(block.Boxes);
         Rows += block.Rows;
     }
 
-    public ValueBlock Build() => new(firstRow, Rows, _values, _elements);
+    public ValueBlock Build() => new(firstRow, Rows, _values, _elements) { Boxes = [.. _boxes] };
 }

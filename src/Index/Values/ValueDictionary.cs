@@ -45,14 +45,56 @@ internal sealed class ValueDictionary
 
     public long Bytes => _values.Bytes + (4L * _starts.Length) + (2L * _rows.Length);
 
-    public FilterValue this[int code] => _values[code].Span is var bytes && bytes[0] == (byte)FilterValueKind.Text
-        ? FilterValue.Of(Encoding.UTF8.GetString(bytes[1..]))
-        : FilterValue.OfBits((FilterValueKind)bytes[0], MemoryMarshal.Read<long>(bytes[1..]));
+    public FilterValue this[int code]
+    {
+        get
+        {
+            FilterValue value = At(code, out ReadOnlySpan<byte> utf8);
+            return value.Kind == FilterValueKind.Text ? FilterValue.Of(Encoding.UTF8.GetString(utf8)) : value;
+        }
+    }
+
+    /// <summary>Returns the content of a string only as bytes.</summary>
+    public FilterValue At(int code, out ReadOnlySpan<byte> utf8)
+    {
+        ReadOnlySpan<byte> bytes = _values[code].Span;
+        var kind = (FilterValueKind)bytes[0];
+        utf8 = kind == FilterValueKind.Text ? bytes[1..] : default;
+        return kind == FilterValueKind.Text ? FilterValue.Utf8Text : FilterValue.OfBits(kind, MemoryMarshal.Read<long>(bytes[1..]));
+    }
 
     public ReadOnlySpan<ushort> RowsOf(Range codes) => _rows.AsSpan(_starts[codes.Start.Value].._starts[codes.End.Value]);
 
     /// <summary>The codes that sort like a value. There can be several, such as those of 1 and 1.0.</summary>
-    public Range CodesOf(FilterValue value) => CodesOf(value, v => Compare(v, value) < 0, v => Compare(v, value) > 0);
+    public Range CodesOf(FilterValue value)
+    {
+        byte[]? utf8 = value.ToUtf8();
+        int first = PartitionPoint(0, code => Order(code) < 0);
+        int end = first;
+        while (end < Count && Order(end) == 0) end++;
+        return first..end;
+
+        int Order(int code)
+        {
+            FilterValue stored = At(code, out ReadOnlySpan<byte> text);
+            if (stored.Kind != FilterValueKind.Text || value.Kind != FilterValueKind.Text) return Compare(stored, value);
+            return utf8 is null ? Compare(this[code], value) : text.SequenceCompareTo(utf8);
+        }
+    }
+
+    /// <summary>The codes of the strings that start with the pattern's prefix.</summary>
+    public Range CodesOf(LikePattern pattern)
+    {
+        int first = PartitionPoint(0, code => Order(code) < 0);
+        return first..PartitionPoint(first, code => Order(code) == 0);
+
+        int Order(int code)
+        {
+            FilterValue stored = At(code, out ReadOnlySpan<byte> text);
+            if (stored.Kind != FilterValueKind.Text) return Compare(stored, FilterValue.Utf8Text);
+            return text[..Math.Min(text.Length, pattern.Utf8Prefix.Length)].SequenceCompareTo(pattern.Utf8Prefix);
+        }
+    }
 
     /// <summary>The codes of the strings in a range.</summary>
     public Range CodesOf(ValueRange range) => CodesOf(
@@ -64,20 +106,23 @@ internal sealed class ValueDictionary
     /// <summary>The codes of the values that have the type of <paramref name="like"/> and are within two bounds.</summary>
     public Range CodesOf(FilterValue like, Func<FilterValue, bool> isBelow, Func<FilterValue, bool> isAbove)
     {
-        int type = TypeOf(like), first = PartitionPoint(0, isBelow);
-        return first..PartitionPoint(first, v => !isAbove(v));
+        int type = TypeOf(like), first = PartitionPoint(0, code => Precedes(this[code], isBelow));
+        Func<FilterValue, bool> isNotAbove = value => !isAbove(value);
+        return first..PartitionPoint(first, code => Precedes(this[code], isNotAbove));
 
-        int PartitionPoint(int low, Func<FilterValue, bool> precedes)
+        bool Precedes(FilterValue value, Func<FilterValue, bool> test) => TypeOf(value) == type ? test(value) : TypeOf(value) < type;
+    }
+
+    /// <summary>The first code from <paramref name="low"/> on that does not satisfy the test.</summary>
+    private int PartitionPoint(int low, Func<int, bool> precedes)
+    {
+        for (int high = Count; low < high;)
         {
-            for (int high = Count; low < high;)
-            {
-                int middle = (low + high) >>> 1;
-                FilterValue value = this[middle];
-                (low, high) = (TypeOf(value) == type ? precedes(value) : TypeOf(value) < type) ? (middle + 1, high) : (low, middle);
-            }
-
-            return low;
+            int middle = (low + high) >>> 1;
+            (low, high) = precedes(middle) ? (middle + 1, high) : (low, middle);
         }
+
+        return low;
     }
 
     // NaN is unordered, so it counts as a type of its own.

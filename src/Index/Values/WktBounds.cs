@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using NetTopologySuite.Geometries;
 
 namespace MiniMilvus.Index.Values;
@@ -6,13 +7,18 @@ namespace MiniMilvus.Index.Values;
 /// <summary>Reads the bounding box from normalized well-known text (WKT) without building the geometry.</summary>
 internal static class WktBounds
 {
-    /// <summary>The index key of every geometry other than a point. Such rows are candidates for every spatial filter.</summary>
+    /// <summary>The index key of every geometry other than a point. Only their bounding boxes can rule such rows out.</summary>
     public const double NotAPoint = double.PositiveInfinity;
 
     public static bool IsPoint(string wkt) => wkt.StartsWith("POINT", StringComparison.Ordinal) && wkt.EndsWith(')');
 
     /// <summary>A geometry's key in an RTREE index, which is implemented as a sorted index on the Y coordinate of points.</summary>
     public static double IndexKey(string wkt) => IsPoint(wkt) ? Of(wkt).MinY : NotAPoint;
+
+    /// <summary>An empty geometry counts as unbounded.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)] // Native AOT must compile the caller without the optional geometry package.
+    public static BoundingBox BoxOf(string wkt) =>
+        Of(wkt) is { IsNull: false } bounds ? new BoundingBox(bounds.MinX, bounds.MinY, bounds.MaxX, bounds.MaxY) : BoundingBox.Unbounded;
 
     /// <summary>The bounding box of a geometry, or the null envelope if the geometry is empty.</summary>
     public static Envelope Of(ReadOnlySpan<char> wkt)

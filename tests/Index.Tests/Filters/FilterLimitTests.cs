@@ -52,7 +52,7 @@ public sealed class FilterLimitTests // (Q11)
         var shape = new WKTReader().Read("LINESTRING (0 0, 1 1)");
         Assert.Throws<OperationCanceledException>(() => new PreparedShape(shape, s_cancelled).Evaluate(shape, RelatePredicate.Touches()));
         Assert.Throws<OperationCanceledException>(() => new SphericalCap(new(5, 5), 1).Intersects(shape, s_cancelled));
-        Assert.Throws<OperationCanceledException>(() => new LikePattern("%ab").IsMatch("aaaa", s_cancelled));
+        Assert.Throws<OperationCanceledException>(() => new LikePattern("%a_b%").IsMatch("aaaa", s_cancelled));
         RowOperand sum = RowOperand.Bind(((CompareFilter)Parse("x + x > 1")).Left, new ColumnBatch([], 1, s_cancelled));
         Assert.Throws<OperationCanceledException>(() => sum.At(0));
     }

@@ -23,11 +23,15 @@ internal sealed class FilterSource(ImmutableArray<Column> columns, int blockRows
     /// <summary>The rows that the last <see cref="Select"/> tested without an index, once per condition.</summary>
     public long RowsScanned { get; private set; }
 
-    public BitSet Select(ColumnPredicate predicate, ulong seed = 0)
+    /// <summary>The values that the last <see cref="Select"/> tested or looked up in indexes.</summary>
+    public long ValuesTested { get; private set; }
+
+    public BitSet Select(ColumnPredicate predicate, ulong seed = 0, BitSet? among = null)
     {
-        var (plan, rows) = (new SegmentFilter(this, seed, default), new BitSet(columns[0].Count, true));
+        var (plan, rows) = (new SegmentFilter(this, seed, default), among?.Clone() ?? new BitSet(columns[0].Count, true));
         Assert.Null(plan.Apply(predicate, rows, wanted: null));
         RowsScanned = plan.RowsScanned;
+        ValuesTested = plan.ValuesTested;
         return rows;
     }
 

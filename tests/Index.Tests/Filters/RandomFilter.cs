@@ -107,7 +107,7 @@ internal sealed record RandomFilter(string Text, Func<RandomFilter.Row, bool?> T
 
     private static T Pick<T>(Random random, params T[] choices) => choices[random.Next(choices.Length)];
 
-    private static FieldSchema Field(long id, string name, DataType type) => new()
+    public static FieldSchema Field(long id, string name, DataType type) => new()
     {
         Id = new FieldId(id), Name = name, Type = ColumnTypes.KeptAs(type), IsNullable = true,
         DeclaredType = ColumnTypes.KeptAs(type) == type ? DataType.None : type,
