@@ -102,6 +102,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     internal long SealedBytes => _parts.Sealed.Used + _parts.Cold.UsedBytes;
 
+    internal long PageBytes => _parts.Pages.UsedBytes;
+
     internal long SignCodeBytes => _parts.Sealed.Codes.Used;
 
     /// <summary>Loads and releases shards as the catalog changes, until cancelled.</summary>
@@ -139,7 +141,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         using var view = await OpenViewAsync(record, shards, request, [request.VectorField], isUse: true, ct);
         using var segments = ColdRead.Over(view, record, [request.VectorField], request.OutputFields, isUse: true, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
-        var result = await new SearchJobs(request, record, view, segments, _reads).RunAsync(ct);
+        var result = await new SearchJobs(request, record, view, segments, _parts.Pages, _reads).RunAsync(ct);
         if (request.CountsTerms)
         {
             return result;

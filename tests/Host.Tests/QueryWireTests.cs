@@ -16,6 +16,13 @@ public sealed class QueryWireTests
     }
 
     [Fact]
+    public void User_of_an_iterator_reaches_a_remote_query_node()
+    {
+        var wire = QueryWire.ToWire(QueryWire.FromWire(new Contracts.Internal.Query.SearchRequest { User = "ann", IsPage = true }));
+        Assert.Equal(("ann", true), (wire.User, wire.IsPage));
+    }
+
+    [Fact]
     public void Every_search_option_reaches_a_remote_query_node()
     {
         object[] samples = [true, 7, 1.5f, new SearchPlace(2, new PrimaryKey("key"))];

@@ -57,6 +57,16 @@ public sealed class IteratorTests
     }
 
     [Fact]
+    public async Task Page_names_its_user_to_the_query_node()
+    {
+        await using var world = await RowsAsync();
+        var call = world.Call();
+        call.UserState[Access.AccessInterceptor.UserKey] = "ann";
+        Ok((await world.Service.Search(SearchOf("c", [0, 0], 5, ("search_iter_v2", "true")), call)).Status);
+        Assert.Equal("ann", Assert.Single(world.Node.Searches).Options.User);
+    }
+
+    [Fact]
     public async Task What_is_no_token_and_what_cannot_be_walked_is_refused()
     {
         await using var world = await RowsAsync();

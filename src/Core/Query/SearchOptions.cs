@@ -28,4 +28,7 @@ public readonly record struct SearchOptions
 
     /// <summary>The end of the previous page, or null for the first page.</summary>
     public SearchPlace? After { get; init; }
+
+    /// <summary>The user of an iterator. Hits that a query node keeps for later pages serve no other user.</summary>
+    internal string? User { get; init; }
 }

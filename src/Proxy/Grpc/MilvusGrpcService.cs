@@ -81,7 +81,8 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
     public override Task<SearchResults> Search(SearchRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Catalog.ReadAsync(Database(context, request.DbName), request.CollectionName,
             db => _handlers.Searching.SearchAsync(
-                db, request, context.RequestHeaders.GetValue("user-agent") ?? "", ReadableSinceOf(context), ct), ct), FailedSearch);
+                db, request, Caller(context), context.RequestHeaders.GetValue("user-agent") ?? "", ReadableSinceOf(context), ct),
+            ct), FailedSearch);
 
     public override Task<SearchResults> HybridSearch(HybridSearchRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Catalog.ReadAsync(Database(context, request.DbName), request.CollectionName,

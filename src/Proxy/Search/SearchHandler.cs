@@ -33,7 +33,7 @@ internal sealed class SearchHandler(
 
     /// <param name="client">The client's user-agent header.</param>
     public async ValueTask<SearchResults> SearchAsync(
-        string database, SearchRequest request, string client, ReadableSince readableSince, CancellationToken ct)
+        string database, SearchRequest request, string user, string client, ReadableSince readableSince, CancellationToken ct)
     {
         CheckSupported(request, isPart: false);
         var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
@@ -48,7 +48,7 @@ internal sealed class SearchHandler(
         var filter = planner.FilterOf(request, collection, times.Zone);
         var output = planner.OutputOf(request.OutputFields, collection);
         var highlighter = TextHighlighter.Of(request.Highlighter, plan, collection.Schema, request.PlaceholderGroup);
-        var iterator = SearchIterator.Of(plan.Parameters, plan, queries, client, options);
+        var iterator = SearchIterator.Of(plan.Parameters, plan, queries, user, client, options);
         if (iterator is { At: null })
         {
             iterator.Version = await FindTokenVersionAsync(ct);

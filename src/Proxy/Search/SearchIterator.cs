@@ -36,9 +36,12 @@ internal sealed class SearchIterator
     /// <summary>The version of the token. It is decided on the first page.</summary>
     public byte Version { get => _token?.Version ?? field; set; }
 
+    public required string User { get; init; }
+
     /// <summary>Null when the request is no page of such an iterator.</summary>
     /// <param name="client">What it calls itself: its user-agent header.</param>
-    public static SearchIterator? Of(RequestParams parameters, SearchPlan plan, QueryVectors queries, string client, ProxyOptions options)
+    public static SearchIterator? Of(
+        RequestParams parameters, SearchPlan plan, QueryVectors queries, string user, string client, ProxyOptions options)
     {
         if (!parameters.Flag("search_iter_v2"))
         {
@@ -67,7 +70,7 @@ internal sealed class SearchIterator
 
         var holdsFirstToken = parameters.Text("search_iter_v2") == "True"
             || client.Contains("grpc-java", StringComparison.Ordinal) || client.Contains("grpc-go", StringComparison.Ordinal);
-        return new SearchIterator((int)rows, token, parameters.Number("search_iter_last_bound"), holdsFirstToken);
+        return new SearchIterator((int)rows, token, parameters.Number("search_iter_last_bound"), holdsFirstToken) { User = user };
     }
 
     public async ValueTask<SearchResult> ReadAsync(
@@ -138,7 +141,7 @@ internal sealed class SearchIterator
         {
             Limit = rows,
             Metric = _token?.Metric ?? search.Plan.Metric,
-            Options = search.Plan.Options with { IsPage = true, After = _after },
+            Options = search.Plan.Options with { IsPage = true, After = _after, User = User },
         },
         ScoresEachShardAlone = Version == IteratorToken.PerShard,
         Statistics = _statistics,

@@ -8,6 +8,7 @@ using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Postings;
+using MiniMilvus.QueryNode.Search;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 
@@ -35,6 +36,7 @@ internal sealed class ShardParts
         };
         SavedGraphs = new SavedGraphs(Store.Origin, building, Builder, memory, time, options, logger);
         Postings = new PostingBuilder(pool, memory, Growing, Sealed, time, options, logger);
+        Pages = new PageCache(memory, time);
     }
 
     public QueryNodeOptions Options { get; }
@@ -51,6 +53,7 @@ internal sealed class ShardParts
     public GraphBuilder Builder { get; }
     public SavedGraphs SavedGraphs { get; }
     public PostingBuilder Postings { get; }
+    public PageCache Pages { get; }
 
     /// <summary>
     /// The memory quota for growing segments and buffered deletes. When it is full, shards stop reading the log until a handoff (Q8).

@@ -28,6 +28,7 @@ internal sealed class Reclaimer(ShardRunners shards, ShardParts parts, TimeProvi
             var changed = parts.ResidencyChanged.Next;
             CloseShards();
             DropFilterIndexes();
+            parts.Pages.Trim();
             EvictSegments();
             if (!MayClose)
             {

@@ -10,7 +10,7 @@ namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>One vector search: it collects the candidates of all segments, and then fetches the output fields of the top hits.</summary>
 internal sealed class SearchJobs(
-    SearchRequest request, CollectionRecord collection, ReadView view, ISegmentSource segments, ReadServices node)
+    SearchRequest request, CollectionRecord collection, ReadView view, ISegmentSource segments, PageCache pages, ReadServices node)
 {
     private readonly OutputColumns _output = new(request.OutputFields, view, segments, node);
     private readonly FieldSchema _field = collection.Schema.Find(request.VectorField)!;
@@ -18,29 +18,71 @@ internal sealed class SearchJobs(
 
     public async Task<SearchResult> RunAsync(CancellationToken ct)
     {
-        var hitsMax = request.QueryCount * Math.Min(request.TopK, view.Rows);
-        await _output.ReserveScratchAsync(hitsMax, ct);
-        if (request.Metric == MetricType.BM25)
+        if (request.CountsTerms && request.Metric == MetricType.BM25)
         {
-            // Scores depend on the statistics of all segments, so a separate first pass collects them.
-            var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
-            var weights = request.Statistics?.Weights ?? Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params));
-            _bm25 = new Bm25(weights, request.ByteQueries);
-            await segments.CountTermsAsync(_bm25, request.Statistics is null ? CountTermsAsync : null, ct);
-            if (request.CountsTerms)
-            {
-                return Flatten(NewCollector(request)).Result with { Statistics = _bm25.Statistics };
-            }
-
-            if (request.Statistics is { } ofAllShards)
-            {
-                _bm25.Statistics = ofAllShards;
-            }
+            await PrepareAsync(request, ct);
+            return Flatten(NewCollector(request)).Result with { Statistics = _bm25!.Statistics };
         }
 
-        var hits = await (request.Options.After is null ? CollectAsync(request, keys: null, ct) : NextPageAsync(ct));
-        var (rows, result) = hitsMax <= OutputColumns.FewRows ? Flatten(hits) : await node.Pool.RunAsync(() => Flatten(hits), ct);
+        var hits = await (request.Options.IsPage ? ReadPageAsync(ct) : FindAsync(request, ct));
+        var isSmall = HitsMaxOf(request) <= OutputColumns.FewRows;
+        var (rows, result) = isSmall ? Flatten(hits) : await node.Pool.RunAsync(() => Flatten(hits), ct);
         return result with { Columns = await _output.ReadAsync(rows, pageBytes: 0, ct) };
+    }
+
+    private long HitsMaxOf(SearchRequest search) => search.QueryCount * Math.Min(search.TopK, view.Rows);
+
+    /// <summary>Reserves memory. BM25 scores depend on the statistics of all segments, so a separate first pass collects them.</summary>
+    private async ValueTask PrepareAsync(SearchRequest search, CancellationToken ct)
+    {
+        await _output.ReserveScratchAsync(HitsMaxOf(search), ct);
+        if (request.Metric != MetricType.BM25)
+        {
+            return;
+        }
+
+        var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
+        var weights = request.Statistics?.Weights ?? Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params));
+        _bm25 = new Bm25(weights, request.ByteQueries);
+        await segments.CountTermsAsync(_bm25, request.Statistics is null ? CountTermsAsync : null, ct);
+        if (request.Statistics is { } ofAllShards)
+        {
+            _bm25.Statistics = ofAllShards;
+        }
+    }
+
+    private async ValueTask<HitCollector> FindAsync(SearchRequest search, CancellationToken ct)
+    {
+        await PrepareAsync(search, ct);
+        return await (search.Options.After is null ? CollectAsync(search, keys: null, ct) : CollectAfterAsync(search, ct));
+    }
+
+    /// <summary>Takes an iterator's page from the hits of its last scan, or scans for several pages. A first page always scans.</summary>
+    private async ValueTask<HitCollector> ReadPageAsync(CancellationToken ct)
+    {
+        var key = new PageKey(request, view);
+        var result = NewCollector(request);
+        var page = result.NewPart(0);
+        var ahead = request.Options.After is null ? null : pages.Find(key);
+        if (ahead is not null && ahead.IsValidFor(collection, view) && ahead.TryFill(page, request.TopK))
+        {
+            await _output.ReserveScratchAsync(HitsMaxOf(request), ct);
+        }
+        else
+        {
+            var scan = request with { TopK = pages.HitsToFind(request.TopK, ahead) };
+            var found = await FindAsync(scan, ct);
+            pages.Keep(key, new HitsAhead(scan, [.. found[0]], collection, view));
+            foreach (var hit in found[0].Take(request.TopK))
+            {
+                page.Offer(hit);
+            }
+
+            result.Add(found.Cost);
+        }
+
+        result.Add(0, page);
+        return result;
     }
 
     private Task CountTermsAsync(ReadView part, CancellationToken ct) => TimeSlicedWork.RunAsync(part, isPlanShort: true,
@@ -54,21 +96,21 @@ internal sealed class SearchJobs(
     }
 
     /// <summary>
-    /// Finds the next page of a search iterator. A key can have several rows, so a second pass finds each key's best row and drops the key
-    /// if that row was on an earlier page (Q5).
+    /// Finds the hits after an iterator's last page. A key can have several rows, so a second pass finds each key's best row and drops the
+    /// key if that row was on an earlier page (Q5).
     /// </summary>
-    private async Task<HitCollector> NextPageAsync(CancellationToken ct)
+    private async Task<HitCollector> CollectAfterAsync(SearchRequest search, CancellationToken ct)
     {
-        var result = NewCollector(request);
+        var result = NewCollector(search);
         var page = result.NewPart(0);
-        for (var round = request; ;)
+        for (var round = search; ;)
         {
             var next = await CollectAsync(round, keys: null, ct);
             ImmutableArray<PrimaryKey> keys = [.. next[0].Select(hit => hit.Row.Key)];
             var best = await CollectAsync(round with { After = null }, keys, ct);
             best[0].ForEach(page.Offer);
             result.Add(next.Cost);
-            if (keys.Length < round.TopK || page.Sorted().Count == request.TopK)
+            if (keys.Length < round.TopK || page.Sorted().Count == search.TopK)
             {
                 result.Add(0, page);
                 return result;

@@ -8,7 +8,10 @@ namespace MiniMilvus.QueryNode.Search;
 /// <summary>A row that a search found, with its score.</summary>
 /// <param name="Score">The score as users see it.</param>
 /// <param name="Element">In a search by element, the position of the vector in the row's list.</param>
-internal readonly record struct Hit(FoundRow Row, float Score, int Element = 0);
+internal readonly record struct Hit(FoundRow Row, float Score, int Element = 0)
+{
+    public SearchPlace Place => new(Score, Row.Key);
+}
 
 /// <summary>
 /// The best k hits of one query. Every kind of search passes its hits through this class, which alone applies range bounds and the page
@@ -56,11 +59,21 @@ internal sealed class TopHits(SearchRequest request, ScoreCeiling ceiling, float
         && (_options.RangeFilter is not { } inner || Compare(inner, score) <= 0)
         && (_options.After is not { } after || Compare(after.Score, score) <= 0);
 
+    /// <summary>Whether the place is at or before the end of the previous page.</summary>
+    public bool IsOnEarlierPage(SearchPlace place)
+    {
+        if (_options.After is not { } after)
+        {
+            return false;
+        }
+
+        var order = Compare(place.Score, after.Score);
+        return order != 0 ? order < 0 : after.Key is not { } last || place.Key?.CompareTo(last) <= 0;
+    }
+
     public void Offer(Hit hit)
     {
-        var isOnEarlierPage = _options.After is { } after && Compare(after.Score, hit.Score) == 0
-            && (after.Key is not { } key || key.CompareTo(hit.Row.Key) >= 0);
-        if (isOnEarlierPage || !Wants(hit.Score))
+        if (!Wants(hit.Score) || IsOnEarlierPage(hit.Place))
         {
             return;
         }

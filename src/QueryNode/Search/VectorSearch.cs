@@ -21,7 +21,7 @@ internal sealed class VectorSearch(
     /// <summary>Rows requested beyond k, so that all rows tied with the last are usually seen and ties are broken by key (Q5).</summary>
     private const int TieRows = 8;
 
-    /// <summary>If more rows than this are tied, ties are broken by segment order instead of by key.</summary>
+    /// <summary>If more rows than this are tied, ties are broken by segment order instead of by key, except in a page.</summary>
     private const int TiedRowsMax = 1024;
 
     /// <summary>
@@ -75,7 +75,7 @@ internal sealed class VectorSearch(
         {
             var (slice, first, count) = PartOf(part);
             var stats = default(SearchStats);
-            var heaps = _request.Options.IsPage ? null : FindNearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
+            var heaps = NeedsEveryDistance ? null : FindNearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
             Collect(heaps, slice, first, count, ref stats);
             return options.SliceFloats; // Each work item counts as a full time slice.
         })
@@ -95,13 +95,17 @@ internal sealed class VectorSearch(
     private BacklogScan InSteps(Part part)
     {
         var ((slice, first, count), stats) = (part, default(SearchStats));
-        var heaps = _request.Options.IsPage ? null : NewHeaps(slice, count, (long)_request.TopK + TieRows);
+        var heaps = NeedsEveryDistance ? null : NewHeaps(slice, count, (long)_request.TopK + TieRows);
         return new BacklogScan(
             heaps is null ? [] : slice.SelectMany(task => task.Split(node.Options.SliceFloats)),
             task => Run(task, first, heaps!, ref stats),
             () => Collect(heaps, slice, first, count, ref stats),
             count * slice.Sum(task => task.SteadyCost));
     }
+
+    /// <summary>A page cannot use a heap of the nearest rows if it may discard any number of them.</summary>
+    private bool NeedsEveryDistance =>
+        _request.Options.IsPage && (_rechecks || _request.Options is not { After: null, RangeFilter: null });
 
     private int Ef => _request.Options.Ef > 0 ? _request.Options.Ef : node.Options.EfDefault;
 
@@ -113,7 +117,7 @@ internal sealed class VectorSearch(
         Path = node.Options.SearchPath,
     };
 
-    /// <param name="heaps">Null for the page of an iterator, which needs every distance.</param>
+    /// <param name="heaps">Null if <see cref="NeedsEveryDistance"/>.</param>
     private void Collect(TopKHeap[]? heaps, ImmutableArray<SearchTask> slice, int first, int count, ref SearchStats stats)
     {
         for (var i = 0; i < count; i++)
@@ -134,12 +138,13 @@ internal sealed class VectorSearch(
 
         var found = top.Sorted().Count;
         if (nearest.Length < heap.K || top.IsTooFar(_space.Score(nearest[^1].Distance))
-            || (found == _request.TopK && heap.K >= TiedRowsMax))
+            || (found == _request.TopK && heap.K >= TiedRowsMax && !_request.Options.IsPage))
         {
             return top;
         }
 
-        return (_rechecks || _request.Options.RangeFilter is not null) && nearest.Length - found >= DiscardedRowsMax
+        var discardsMany = (_rechecks || _request.Options.RangeFilter is not null) && nearest.Length - found >= DiscardedRowsMax;
+        return discardsMany || _request.Options.IsPage
             ? ScanAll(slice, query, ref stats)
             : Offer(FindNearest(slice, query, 1, 4L * heap.K, ref stats)[0], slice, query, ref stats);
     }
@@ -174,7 +179,7 @@ internal sealed class VectorSearch(
                 {
                     if (task.Allowed?.Get(row) != false)
                     {
-                        Offer(top, task.KeyBase + row, block[i]);
+                        Offer(top, task.KeyBase + row, float.IsNaN(block[i]) ? float.PositiveInfinity : block[i]); // As in a heap.
                     }
                 }
             }

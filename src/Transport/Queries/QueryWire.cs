@@ -26,7 +26,7 @@ internal static class QueryWire
             QueryCount = r.QueryCount, Filter = r.Filter, Guarantee = r.Guarantee.Value, Ef = r.Ef, RefineK = r.RefineK,
             IgnoreGrowing = r.IgnoreGrowing,
             IsExact = r.IsExact, Probes = r.Probes, IsPage = r.IsPage, SchemaVersion = r.SchemaVersion, IsByElement = r.IsByElement,
-            CountsTerms = r.CountsTerms, Statistics = ToWire(r.Statistics),
+            CountsTerms = r.CountsTerms, Statistics = ToWire(r.Statistics), User = r.Options.User ?? "",
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
         AddCut(r.Cut, wire.Cut);
@@ -75,6 +75,7 @@ internal static class QueryWire
         SchemaVersion = r.SchemaVersion,
         Guarantee = new Timestamp(r.Guarantee),
         Cut = CutOf(r.Cut),
+        Options = new SearchOptions { User = r.User.Length > 0 ? r.User : null }, // First: the shorthands below change it.
         Ef = r.Ef,
         Probes = r.Probes,
         RefineK = r.RefineK,

@@ -85,6 +85,7 @@ internal static class Cases
         {
             var page = r with { IsPage = true, TopK = 90 };
             yield return ("pages", page);
+            yield return ("pages of several scans", page with { TopK = 4, Filter = ByAge });
             yield return ("pages of a range", page with { TopK = 25, Radius = far, RangeFilter = near, Filter = ByAge });
             yield return ("pages after a score", page with { After = new SearchPlace(near, null), Radius = far });
         }
