@@ -45,7 +45,7 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
 
     public override Task Subscribe(
         SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context) =>
-        SubscribeAsync(request, responseStream.WriteAsync, change => change.CalculateSize(), context);
+        SubscribeAsync(request, responseStream.WriteAsync, sizeOf: null, context);
 
     public override Task Export(ExportRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
     {
@@ -55,7 +55,7 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
             snapshot.Token = request.Token;
         }
 
-        return SubscribeAsync(snapshot, responseStream.WriteAsync, change => change.CalculateSize(), context, request);
+        return SubscribeAsync(snapshot, responseStream.WriteAsync, sizeOf: null, context, request);
     }
 
     public override Task<WireStatus> AcknowledgeSubscription(AcknowledgeSubscriptionRequest request, ServerCallContext context) =>
@@ -86,9 +86,9 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
         _registry.Dispose();
     }
 
-    /// <param name="sizeOf">The bytes that <paramref name="write"/> sends for an event.</param>
+    /// <param name="sizeOf">The bytes that <paramref name="write"/> sends for an event. Null for gRPC.</param>
     internal Task SubscribeAsync(
-        SubscribeRequest request, Func<SubscribeResponse, CancellationToken, Task> write, Func<Event, int> sizeOf,
+        SubscribeRequest request, Func<SubscribeResponse, CancellationToken, Task> write, Func<Event, int>? sizeOf,
         ServerCallContext context, ExportRequest? export = null) =>
         StreamAsync(
             export is null ? nameof(Subscribe) : nameof(Export), request, context, write,

@@ -33,7 +33,7 @@ internal sealed class SubscriptionHandler(
     /// <param name="export">If set, the stream delivers only this part of its snapshot.</param>
     public async Task SubscribeAsync(
         string database, SubscribeRequest request, ExportRequest? export, Caller caller,
-        Func<SubscribeResponse, CancellationToken, Task> write, Func<Event, int> sizeOf, CancellationToken ct)
+        Func<SubscribeResponse, CancellationToken, Task> write, Func<Event, int>? sizeOf, CancellationToken ct)
     {
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         var changes = new CatalogChanges(catalog, collection, time);

@@ -61,13 +61,6 @@ public static class SubscriptionText
         json.WriteString("token", change.Token);
     });
 
-    internal static int LineBytes(Event change, bool takesInt64)
-    {
-        var line = new ArrayBufferWriter<byte>();
-        WriteLine(line, change, takesInt64);
-        return line.WrittenCount;
-    }
-
     internal static void WriteLine(IBufferWriter<byte> to, Action<Utf8JsonWriter> members)
     {
         using (var json = new Utf8JsonWriter(to, s_options))

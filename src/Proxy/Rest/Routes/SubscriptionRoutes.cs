@@ -69,16 +69,15 @@ internal static class SubscriptionRoutes
     /// <summary>The request timeout does not apply. Every failure of the stream is a last line with the op "error".</summary>
     private static async Task SubscribeAsync(RestRequest r, SubscribeRequest request, string from, HttpContext http)
     {
-        var (body, takesInt64) = (http.Response.BodyWriter, r.TakesInt64);
+        var body = http.Response.BodyWriter;
+        using var lines = new EventLines(r.TakesInt64);
         http.Response.ContentType = "application/x-ndjson";
         http.Response.Headers.XContentTypeOptions = "nosniff";
         http.Response.Headers["X-Accel-Buffering"] = "no"; // By default, nginx holds events back until its buffer is full.
         try
         {
             SubscriptionText.SetStart(request, from);
-            await Service(r).SubscribeAsync(
-                request, WriteAsync, change => SubscriptionText.LineBytes(change, takesInt64),
-                new RpcContext("Subscribe", http, http.RequestAborted));
+            await Service(r).SubscribeAsync(request, WriteAsync, lines.Measure, new RpcContext("Subscribe", http, http.RequestAborted));
         }
         catch (MiniMilvusException e)
         {
@@ -99,7 +98,7 @@ internal static class SubscriptionRoutes
         {
             foreach (var change in response.Events)
             {
-                SubscriptionText.WriteLine(body, change, takesInt64);
+                await lines.WriteAsync(change, body, ct);
             }
 
             if (response.Status is { } failure)
