@@ -10,6 +10,7 @@ internal static class RequestBody
 {
     private const int FirstBytes = 256;
 
+    /// <returns>Pooled memory, for <see cref="Release"/>. A new large array would cost page faults and full collections.</returns>
     public static async ValueTask<ReadOnlyMemory<byte>> ReadAsync(HttpRequest request, CallMemory call, int bytesMax, CancellationToken ct)
     {
         var length = request.ContentLength;
@@ -21,34 +22,42 @@ internal static class RequestBody
         // Of a body that does not say how long it is, room for each piece is taken before it is kept.
         var unreadMax = HttpProtocol.IsHttp2(request.Protocol) ? MessageRoom.UnreadBytesMax : MessageRoom.SmallBytes;
         await call.ReserveMessageAsync(length ?? 0, Math.Min(length ?? 0, unreadMax), ct);
-        var body = new ArrayBufferWriter<byte>(Math.Max((int)(length ?? 0), FirstBytes));
+        var body = PooledBytes.Rent(Math.Max((int)(length ?? 0), FirstBytes), owners: 1);
+        var received = 0;
         using var transfer = call.BeginReceive();
         while (true)
         {
-            transfer?.Bytes = body.WrittenCount;
+            transfer?.Bytes = received;
             var read = await request.BodyReader.ReadAsync(ct);
-            if (length is null && body.FreeCapacity < read.Buffer.Length)
+            var total = received + read.Buffer.Length;
+            if (total > bytesMax)
             {
-                await call.ReserveMessageAsync(Math.Max(body.Capacity, read.Buffer.Length), unreadMax, ct);
+                request.BodyReader.AdvanceTo(read.Buffer.End);
+                throw TooLarge(total, bytesMax);
             }
 
-            foreach (var piece in read.Buffer)
+            if (total > body.Length)
             {
-                body.Write(piece.Span);
+                var added = Math.Max(body.Length, read.Buffer.Length);
+                await call.ReserveMessageAsync(added, unreadMax, ct);
+                var larger = PooledBytes.Rent((int)Math.Min(body.Length + added, bytesMax), owners: 1);
+                body[..received].CopyTo(larger);
+                Release(body);
+                body = larger;
             }
 
+            read.Buffer.CopyTo(body.Span[received..]);
+            received = (int)total;
             request.BodyReader.AdvanceTo(read.Buffer.End);
-            if (body.WrittenCount > bytesMax)
-            {
-                throw TooLarge(body.WrittenCount, bytesMax);
-            }
-
             if (read.IsCompleted)
             {
-                return body.WrittenCount > 0 ? body.WrittenMemory : throw RestException.Format("expected a JSON object, found nothing");
+                return received > 0 ? body[..received] : throw RestException.Format("expected a JSON object, found nothing");
             }
         }
     }
+
+    /// <summary>No part of the body may be used afterwards.</summary>
+    public static void Release(ReadOnlyMemory<byte> body) => PooledBytes.Of(body)?.Release();
 
     private static RestException TooLarge(long found, int bytesMax) => new(
         StatusMapper.TooLargeCode, $"request too large: expected at most {bytesMax} bytes, found {found}",

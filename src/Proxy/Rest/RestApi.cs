@@ -79,12 +79,16 @@ public sealed class RestApi(
         CallerDeadline.Set(time.GetUtcNow().UtcDateTime + seconds);
         using var timeout = new CancellationTokenSource(seconds, time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
+        var body = ReadOnlyMemory<byte>.Empty;
         try
         {
-            var bytesMax = Math.Min(requestBytesMax, room.RequestBytesMax);
-            var members = HttpMethods.IsPost(found.Method)
-                ? JsonMembers.Of(await RequestBody.ReadAsync(http.Request, room.Current, bytesMax, ending.Token))
-                : JsonMembers.Of(http.Request.Query);
+            if (HttpMethods.IsPost(found.Method))
+            {
+                var bytesMax = Math.Min(requestBytesMax, room.RequestBytesMax);
+                body = await RequestBody.ReadAsync(http.Request, room.Current, bytesMax, ending.Token);
+            }
+
+            var members = body.IsEmpty ? JsonMembers.Of(http.Request.Query) : JsonMembers.Of(body);
             var request = new RestRequest(service, access, http, members, time, ending.Token);
             await (await found.Handler(request)).WriteAsync(http, room.Current, success);
         }
@@ -125,6 +129,10 @@ public sealed class RestApi(
             Log.Unexpected(logger, route, time.GetElapsedTime(began).TotalMilliseconds, e);
             await RestAnswer.RefuseAsync(http, StatusCodes.Status500InternalServerError, StatusMapper.UnexpectedCode,
                 $"{route}: unexpected {e.GetType().Name}: {e.Message}");
+        }
+        finally
+        {
+            RequestBody.Release(body);
         }
     }
 }
