@@ -2,6 +2,8 @@ using System.Text;
 using CsvHelper;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Import.Literals;
+using MiniMilvus.Import.Rows;
 using MiniMilvus.Import.Values;
 
 namespace MiniMilvus.Import.Formats;
@@ -126,7 +128,7 @@ internal sealed class CsvRows : IRowSource
         }
     }
 
-    private static void AddCell(ChunkBuilder rows, int target, string column, FileValue.Text? cell)
+    private static void AddCell(ChunkBuilder rows, int target, string column, FileValue? cell)
     {
         try
         {
@@ -138,7 +140,22 @@ internal sealed class CsvRows : IRowSource
         }
     }
 
-    private FileValue.Text? Cell(int at) => IsNull(at) ? null : new FileValue.Text(TextFile.Decode(_reader.GetSpan(at)));
+    private FileValue? Cell(int at) => IsNull(at) ? null : FloatVector(at) ?? new FileValue.Text(TextFile.Decode(_reader.GetSpan(at)));
+
+    /// <summary>Reads the usual form of a vector without making a string of it. Returns null for any other cell.</summary>
+    private FileValue? FloatVector(int at)
+    {
+        if (_matches[at] < 0 || _fields[_matches[at]] is not { DataType: DataType.FloatVector } field)
+        {
+            return null;
+        }
+
+        var cell = _reader.GetSpan(at);
+        var values = new float[VectorText.DimOf(field)];
+        return FloatArrayReader.TryRead(cell, values, out var count, out var length) && count == values.Length && length == cell.Length
+            ? new FileValue.Packed<float>(values)
+            : null;
+    }
 
     private bool IsNull(int at)
     {

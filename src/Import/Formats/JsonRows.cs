@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Unicode;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Rows;
+using MiniMilvus.Import.Literals;
 using MiniMilvus.Import.Values;
 
 namespace MiniMilvus.Import.Formats;
@@ -14,7 +14,6 @@ internal sealed class JsonRows : IRowSource
 {
     private const string WrappedBy = "rows";
 
-    private static readonly JsonReaderOptions s_options = new() { MaxDepth = JsonColumn.DepthMax + 8 };
     private readonly Stream _file;
     private readonly Stream? _transcoded;
     private readonly ImportFields _fields;
@@ -45,6 +44,8 @@ internal sealed class JsonRows : IRowSource
     }
 
     public long BytesRead => _file.Position;
+
+    private ReadOnlyMemory<byte> Unread => _buffer.AsMemory(_start, _end - _start);
 
     public static async ValueTask<JsonRows> OpenAsync(Stream file, ImportFields fields, CancellationToken ct) =>
         new(file, await TextFile.ToUtf8Async(file, ct), fields);
@@ -177,7 +178,7 @@ internal sealed class JsonRows : IRowSource
             return true;
         }
 
-        var reader = Reader();
+        var reader = new Utf8JsonReader(Unread.Span, isFinalBlock: false, new JsonReaderState(JsonText.ReaderOptions));
         if (next != '{')
         {
             throw new JsonException($"expected an array of rows, or rows one after another, found '{(char)next}'");
@@ -213,7 +214,7 @@ internal sealed class JsonRows : IRowSource
     /// <summary>Skips the other members of the wrapping object. They are parsed, so that a truncated file is noticed.</summary>
     private bool TrySkipWrapperEnd()
     {
-        var reader = new Utf8JsonReader(_buffer.AsSpan(_start, _end - _start), isFinalBlock: false, _wrapper!.Value);
+        var reader = new Utf8JsonReader(Unread.Span, isFinalBlock: false, _wrapper!.Value);
         while (_place != Place.End && reader.Read())
         {
             var isMember = reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 };
@@ -231,21 +232,18 @@ internal sealed class JsonRows : IRowSource
 
     private bool TryTakeValue(out ReadOnlyMemory<byte>? row)
     {
-        var reader = Reader();
-        if (!reader.Read() || !reader.TrySkip())
+        var value = JsonSplitter.Checking(Unread, isFinalBlock: false).Take();
+        if (value.IsEmpty)
         {
             row = null;
             return false;
         }
 
-        var length = (int)reader.BytesConsumed;
-        row = _buffer.AsMemory(_start, length);
-        _start += length;
+        row = value;
+        _start += value.Length;
         _place = _place == Place.Lines ? Place.Lines : Place.InArray;
         return true;
     }
-
-    private Utf8JsonReader Reader() => new(_buffer.AsSpan(_start, _end - _start), isFinalBlock: false, new JsonReaderState(s_options));
 
     private async ValueTask FillAsync(int row, CancellationToken ct)
     {

@@ -11,7 +11,7 @@ internal static class JsonText
     private const int ShownBytes = 40;
 
     /// <summary>The extra levels are for the row and the request around a document.</summary>
-    private static readonly JsonReaderOptions s_options = new() { MaxDepth = JsonColumn.DepthMax + 8 };
+    public static JsonReaderOptions ReaderOptions { get; } = new() { MaxDepth = JsonColumn.DepthMax + 8 };
 
     /// <summary>Writes documents without escaping non-ASCII characters.</summary>
     public static JsonWriterOptions WriterOptions { get; } =
@@ -24,17 +24,9 @@ internal static class JsonText
     /// <summary>A reader positioned at the first token.</summary>
     public static Utf8JsonReader Begin(ReadOnlySpan<byte> json)
     {
-        var reader = new Utf8JsonReader(json, s_options);
+        var reader = new Utf8JsonReader(json, ReaderOptions);
         reader.Read();
         return reader;
-    }
-
-    /// <summary>Returns the current value and advances the reader to its end.</summary>
-    public static ReadOnlyMemory<byte> Take(ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
-    {
-        var start = (int)reader.TokenStartIndex;
-        reader.Skip();
-        return json[start..(int)reader.BytesConsumed];
     }
 
     /// <summary>The content of a string, or the JSON of any other value.</summary>

@@ -46,13 +46,13 @@ internal class RowColumn(FieldSchema field)
 
     public bool IsCalled(in Utf8JsonReader property) => property.ValueTextEquals(_name);
 
-    /// <summary>Adds the value that the reader is at.</summary>
-    public void Add(ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    /// <param name="json">One well-formed value.</param>
+    public void Add(ReadOnlyMemory<byte> json)
     {
-        var isValid = reader.TokenType != JsonTokenType.Null;
+        var isValid = !json.Span.SequenceEqual("null"u8);
         if (isValid)
         {
-            Read(ref reader, json);
+            Read(json);
         }
 
         AddRow(isValid);
@@ -95,15 +95,15 @@ internal class RowColumn(FieldSchema field)
     }
 
     /// <summary>Takes one value, which is not null.</summary>
-    private protected virtual void Read(ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    private protected virtual void Read(ReadOnlyMemory<byte> json)
     {
         if (_dim > 0 || field.DataType == DataType.SparseFloatVector)
         {
-            _vectors.Add(VectorText.Read(ref reader, field.DataType, _dim));
+            _vectors.Add(VectorText.Read(json.Span, field.DataType, _dim));
         }
         else
         {
-            ScalarText.Add(_scalars, field.DataType, field.ElementType, ref reader, json);
+            ScalarText.Add(_scalars, field.DataType, field.ElementType, json);
         }
     }
 

@@ -10,11 +10,28 @@ namespace MiniMilvus.Import.Rows;
 /// <summary>Converts the JSON scalars of a REST insert to their wire form.</summary>
 internal static class ScalarText
 {
-    /// <summary>Adds the value that the reader is at. Throws <see cref="FormatException"/> that says what was expected and found.</summary>
-    /// <param name="json">The reader's input.</param>
+    /// <summary>Throws <see cref="FormatException"/> that says what was expected and found.</summary>
     /// <param name="elementType">The element type, if the value is an array.</param>
-    public static void Add(
-        ScalarField to, DataType type, DataType elementType, ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    /// <param name="json">One well-formed value.</param>
+    public static void Add(ScalarField to, DataType type, DataType elementType, ReadOnlyMemory<byte> json)
+    {
+        var reader = JsonText.Begin(json.Span);
+        switch (type)
+        {
+            case DataType.Json:
+                (to.JsonData ??= new JSONArray()).Data.Add(Document(ref reader, json));
+                break;
+            case DataType.Array:
+                (to.ArrayData ??= new ArrayArray { ElementType = elementType }).Data.Add(Array(elementType, json));
+                break;
+            default:
+                AddToken(to, type, ref reader);
+                break;
+        }
+    }
+
+    /// <summary>Adds the string, number or Boolean that the reader is at.</summary>
+    public static void AddToken(ScalarField to, DataType type, ref Utf8JsonReader reader)
     {
         switch (type)
         {
@@ -32,7 +49,7 @@ internal static class ScalarText
                 break;
             case DataType.Float:
                 (to.FloatData ??= new FloatArray()).Data.Add(
-                    reader.TokenType == JsonTokenType.Number ? reader.GetSingle() : throw Unexpected(type, reader));
+                    reader.TokenType == JsonTokenType.Number ? FloatArrayReader.Parse(reader.ValueSpan) : throw Unexpected(type, reader));
                 break;
             case DataType.Double:
                 (to.DoubleData ??= new DoubleArray()).Data.Add(
@@ -46,12 +63,6 @@ internal static class ScalarText
                 (to.GeometryWktData ??= new GeometryWktArray()).Data.Add(
                     reader.TokenType == JsonTokenType.String ? reader.GetString() : throw Unexpected(type, reader));
                 break;
-            case DataType.Json:
-                (to.JsonData ??= new JSONArray()).Data.Add(Document(ref reader, json));
-                break;
-            case DataType.Array:
-                (to.ArrayData ??= new ArrayArray { ElementType = elementType }).Data.Add(Array(elementType, ref reader, json));
-                break;
             default:
                 throw new FormatException($"type {WireNames<DataType>.Of(type)} is not supported by this server");
         }
@@ -60,18 +71,18 @@ internal static class ScalarText
     /// <summary>The value inside <c>{"Data":{"LongData":{"data":[1,2]}}}</c>, as results have arrays, or null for other JSON.</summary>
     public static ReadOnlyMemory<byte>? UnwrapArray(ReadOnlyMemory<byte> json)
     {
-        var reader = JsonText.Begin(json.Span);
+        var reader = JsonSplitter.OfWellFormed(json);
         foreach (var name in (ReadOnlySpan<string?>)["Data", null, "data"])
         {
-            if (reader.TokenType != JsonTokenType.StartObject || !reader.Read() || reader.TokenType != JsonTokenType.PropertyName
-                || (name is not null && !reader.ValueTextEquals(name)) || !reader.Read())
+            if (reader.TokenType != JsonTokenType.StartObject || !reader.ReadName()
+                || (name is not null && !reader.Token.ValueTextEquals(name)) || !reader.Read())
             {
                 return null;
             }
         }
 
-        var array = JsonText.Take(ref reader, json);
-        return json.Span[(int)reader.BytesConsumed..].Contains((byte)',') ? default(ReadOnlyMemory<byte>?) : array;
+        var array = reader.Take();
+        return reader.Rest.Contains((byte)',') ? default(ReadOnlyMemory<byte>?) : array;
     }
 
     /// <summary>Also accepts a string, because JavaScript numbers cannot hold 64-bit integers.</summary>
@@ -87,27 +98,29 @@ internal static class ScalarText
     private static ByteString Document(ref Utf8JsonReader reader, ReadOnlyMemory<byte> json) =>
         reader.TokenType == JsonTokenType.String && reader.GetString() is { } text && JsonValues.TryParse(text) is not null
             ? ByteString.CopyFromUtf8(text)
-            : ByteString.CopyFrom(JsonText.Take(ref reader, json).Span);
+            : ByteString.CopyFrom(json.Span);
 
-    private static ScalarField Array(DataType elementType, ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    private static ScalarField Array(DataType elementType, ReadOnlyMemory<byte> json)
     {
-        var end = reader;
-        if (reader.TokenType == JsonTokenType.StartObject && UnwrapArray(JsonText.Take(ref end, json)) is { Span: [(byte)'[', ..] } plain)
-        {
-            reader = end;
-            var inner = JsonText.Begin(plain.Span);
-            return Array(elementType, ref inner, plain);
-        }
-
+        var elements = UnwrapArray(json) is { Span: [(byte)'[', ..] } plain ? plain.Span : json.Span;
+        var reader = JsonText.Begin(elements);
         if (reader.TokenType != JsonTokenType.StartArray)
         {
             throw Unexpected(DataType.Array, reader);
         }
 
+        if (elementType == DataType.Float && FloatArrayReader.TryRead(elements, [], out var count, out _))
+        {
+            var floats = new FloatArray();
+            UnsafeCollectionOperations.SetCount(floats.Data, count);
+            _ = FloatArrayReader.TryRead(elements, UnsafeCollectionOperations.AsSpan(floats.Data), out _, out _);
+            return new ScalarField { FloatData = floats };
+        }
+
         var array = new ScalarField();
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
-            Add(array, elementType, DataType.None, ref reader, json);
+            AddToken(array, elementType, ref reader);
         }
 
         return array;

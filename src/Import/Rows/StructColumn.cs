@@ -26,17 +26,18 @@ internal sealed class StructColumn(StructArrayFieldSchema array)
         AddRow(isValid: true);
     }
 
-    private protected override void Read(ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    private protected override void Read(ReadOnlyMemory<byte> json)
     {
+        var reader = JsonSplitter.OfWellFormed(json);
         if (reader.TokenType != JsonTokenType.StartArray)
         {
-            throw new FormatException($"expected an array of objects, found {JsonText.Show(reader)}");
+            throw new FormatException($"expected an array of objects, found {JsonText.Show(reader.Token)}");
         }
 
         var columns = NewParts();
-        for (var count = 0; reader.Read() && reader.TokenType != JsonTokenType.EndArray; count++)
+        for (var count = 0; reader.ReadElement(); count++)
         {
-            ReadStruct(columns, count, ref reader, json);
+            ReadStruct(columns, count, ref reader);
         }
 
         Append(columns);
@@ -62,30 +63,30 @@ internal sealed class StructColumn(StructArrayFieldSchema array)
         }
     }
 
-    private static void ReadStruct(RowColumn[] columns, int count, ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    private static void ReadStruct(RowColumn[] columns, int count, ref JsonSplitter reader)
     {
         if (reader.TokenType != JsonTokenType.StartObject)
         {
-            throw new FormatException($"expected an object at element {count}, found {JsonText.Show(reader)}");
+            throw new FormatException($"expected an object at element {count}, found {JsonText.Show(reader.Token)}");
         }
 
         var read = 0;
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        while (reader.ReadName())
         {
             var at = 0;
-            while (at < columns.Length && !columns[at].IsCalled(reader))
+            while (at < columns.Length && !columns[at].IsCalled(reader.Token))
             {
                 at++;
             }
 
-            var name = JsonText.Show(reader);
+            var name = JsonText.Show(reader.Token);
             reader.Read();
             if (at == columns.Length || columns[at].Count > count || reader.TokenType == JsonTokenType.Null)
             {
-                throw Unexpected(columns, count, $"{name}: {JsonText.Show(reader)}");
+                throw Unexpected(columns, count, $"{name}: {JsonText.Show(reader.Token)}");
             }
 
-            columns[at].Add(ref reader, json);
+            columns[at].Add(reader.Take());
             read++;
         }
 

@@ -30,8 +30,10 @@ internal static class VectorText
     public static bool IsVector(DataType type) => type == DataType.SparseFloatVector || BitsOf(type) is not null;
 
     /// <summary>Throws <see cref="FormatException"/> that says what was expected and found.</summary>
-    public static byte[] Read(ref Utf8JsonReader reader, DataType type, int dim)
+    /// <param name="json">One well-formed value.</param>
+    public static byte[] Read(ReadOnlySpan<byte> json, DataType type, int dim)
     {
+        var reader = JsonText.Begin(json);
         if (type == DataType.SparseFloatVector)
         {
             return Sparse(ref reader);
@@ -48,6 +50,11 @@ internal static class VectorText
         if (reader.TokenType != JsonTokenType.StartArray)
         {
             throw new FormatException($"expected an array of numbers, found {JsonText.Show(reader)}");
+        }
+
+        if (BitsOf(type) >= 16 && TryReadFloats(json, type, dim, bytes))
+        {
+            return bytes;
         }
 
         var expected = type == DataType.BinaryVector ? bytes.Length : dim;
@@ -81,18 +88,19 @@ internal static class VectorText
     }
 
     /// <summary>Reads a single vector, or concatenates those of an array of arrays.</summary>
-    public static byte[] ReadList(ref Utf8JsonReader reader, DataType type, int dim)
+    public static byte[] ReadList(ReadOnlyMemory<byte> json, DataType type, int dim)
     {
+        var reader = JsonSplitter.OfWellFormed(json);
         var first = reader;
         if (reader.TokenType != JsonTokenType.StartArray || !first.Read() || first.TokenType == JsonTokenType.Number)
         {
-            return Read(ref reader, type, dim);
+            return Read(json.Span, type, dim);
         }
 
         var bytes = new List<byte>();
-        while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+        while (reader.ReadElement())
         {
-            bytes.AddRange(Read(ref reader, type, dim));
+            bytes.AddRange(Read(reader.Take().Span, type, dim));
         }
 
         return [.. bytes];
@@ -118,13 +126,32 @@ internal static class VectorText
         }
     }
 
+    private static bool TryReadFloats(ReadOnlySpan<byte> json, DataType type, int dim, Span<byte> bytes)
+    {
+        var floats = type == DataType.FloatVector ? MemoryMarshal.Cast<byte, float>(bytes) : new float[dim];
+        if (!FloatArrayReader.TryRead(json, floats, out var count, out _) || count != dim)
+        {
+            return false;
+        }
+
+        if (type != DataType.FloatVector)
+        {
+            for (var i = 0; i < dim; i++)
+            {
+                _ = TrySet(type, bytes, i, floats[i]);
+            }
+        }
+
+        return true;
+    }
+
     private static float Element(ref Utf8JsonReader reader, DataType type, int at) => type switch
     {
         DataType.Int8Vector => reader.TryGetSByte(out var number) ? number
             : throw new FormatException($"expected integers from -128 to 127, found {JsonText.Show(reader)} at element {at}"),
         DataType.BinaryVector => reader.TryGetByte(out var bits) ? bits
             : throw new FormatException($"expected bytes from 0 to 255, found {JsonText.Show(reader)} at element {at}"),
-        _ => reader.GetSingle(),
+        _ => FloatArrayReader.Parse(reader.ValueSpan),
     };
 
     /// <summary>Rounds to nearest, ties to even.</summary>
@@ -154,13 +181,13 @@ internal static class VectorText
             }
             else if (name == "values")
             {
-                values = Array(ref reader, name, static (ref r) => r.GetSingle());
+                values = Array(ref reader, name, static (ref r) => FloatArrayReader.Parse(r.ValueSpan));
             }
             else if (!uint.TryParse(name, out var index) || reader.TokenType != JsonTokenType.Number)
             {
                 throw new FormatException($"expected an index and its number, found \"{name}\": {JsonText.Show(reader)}");
             }
-            else if (!elements.TryAdd(index, reader.GetSingle()))
+            else if (!elements.TryAdd(index, FloatArrayReader.Parse(reader.ValueSpan)))
             {
                 throw new FormatException($"index {index} occurs twice");
             }

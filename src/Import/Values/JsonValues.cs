@@ -15,8 +15,8 @@ internal static class JsonValues
         var bytes = Encoding.UTF8.GetBytes(text);
         try
         {
-            var reader = JsonText.Begin(bytes);
-            var value = JsonText.Take(ref reader, bytes);
+            var reader = JsonSplitter.Checking(bytes);
+            var value = reader.Take();
             return reader.Read() ? null : new Json(value);
         }
         catch (JsonException)
@@ -28,33 +28,33 @@ internal static class JsonValues
     /// <summary>Decodes the outermost level. Elements and members remain <see cref="Json"/>.</summary>
     public static FileValue? Decode(Json json)
     {
-        var reader = JsonText.Begin(json.Value.Span);
+        var reader = JsonSplitter.OfWellFormed(json.Value);
         switch (reader.TokenType)
         {
             case JsonTokenType.StartArray:
                 var elements = new List<FileValue?>();
-                while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+                while (reader.ReadElement())
                 {
-                    elements.Add(Take(ref reader, json, elements.Count));
+                    elements.Add(Take(ref reader, elements.Count));
                 }
 
                 return new Elements(elements);
             case JsonTokenType.StartObject:
                 var members = new List<(string, FileValue?)>();
-                while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+                while (reader.ReadName())
                 {
-                    var name = StringOf(reader);
+                    var name = StringOf(reader.Token);
                     reader.Read();
-                    members.Add((name, Take(ref reader, json, members.Count)));
+                    members.Add((name, Take(ref reader, members.Count)));
                 }
 
                 return new Members(members);
             case JsonTokenType.String:
-                return new Text(StringOf(reader));
+                return new Text(StringOf(reader.Token));
             case JsonTokenType.Number:
-                return new Number(Encoding.UTF8.GetString(reader.ValueSpan));
+                return new Number(Encoding.UTF8.GetString(reader.Token.ValueSpan));
             case JsonTokenType.True or JsonTokenType.False:
-                return new Flag(reader.GetBoolean());
+                return new Flag(reader.TokenType == JsonTokenType.True);
             default:
                 return null;
         }
@@ -71,8 +71,8 @@ internal static class JsonValues
         return bytes.WrittenSpan.ToArray();
     }
 
-    private static Json Take(ref Utf8JsonReader reader, Json parent, int taken) => taken < ElementsMax
-        ? new Json(JsonText.Take(ref reader, parent.Value))
+    private static Json Take(ref JsonSplitter reader, int taken) => taken < ElementsMax
+        ? new Json(reader.Take())
         : throw new FormatException($"expected at most {ElementsMax} elements or keys, found more");
 
     private static string StringOf(in Utf8JsonReader reader)

@@ -25,7 +25,7 @@ internal static class VectorValues
                 Add(column, JsonValues.Decode(json)!);
                 break;
             case Json json:
-                AddJson(column, json.Value);
+                column.Add(json.Value);
                 break;
             case NumberMap map when type == DataType.SparseFloatVector && TryEncode(map) is { } sparse:
                 column.AddVector(sparse);
@@ -33,7 +33,7 @@ internal static class VectorValues
             case Members members when type == DataType.SparseFloatVector:
                 // A struct with a member per index has nulls for the indices of other rows.
                 var present = members.Items.Where(m => m.Value is not (null or Json { IsNull: true }) || m.Name is "indices" or "values");
-                AddJson(column, JsonValues.Encode(new Members([.. present])));
+                column.Add(JsonValues.Encode(new Members([.. present])));
                 break;
             case Bytes raw:
                 column.AddVector(raw.Value);
@@ -44,12 +44,6 @@ internal static class VectorValues
             default:
                 throw FieldValues.Unexpected(type, value);
         }
-    }
-
-    private static void AddJson(RowColumn column, ReadOnlyMemory<byte> json)
-    {
-        var reader = JsonText.Begin(json.Span);
-        column.Add(ref reader, json);
     }
 
     /// <summary>Returns null for any irregular map. The general conversion then accepts it, or says what is wrong.</summary>

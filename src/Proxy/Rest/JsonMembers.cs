@@ -48,19 +48,18 @@ internal sealed class JsonMembers
     /// <param name="path">Where it lies in the request, for messages; "" = it is the request.</param>
     public static JsonMembers Of(ReadOnlyMemory<byte> json, string path = "", StringComparer? comparer = null)
     {
-        var reader = JsonText.Begin(json.Span);
+        var reader = JsonSplitter.Checking(json);
         // A request body of null is an empty object, as in Milvus.
         if (reader.TokenType != JsonTokenType.StartObject && (reader.TokenType != JsonTokenType.Null || path.Length > 0))
         {
-            throw Expected(path.Length == 0 ? "the request" : path, "a JSON object", JsonText.Show(reader));
+            throw Expected(path.Length == 0 ? "the request" : path, "a JSON object", JsonText.Show(reader.Token));
         }
 
         var members = new JsonMembers(path, comparer ?? StringComparer.OrdinalIgnoreCase);
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        while (reader.ReadName())
         {
-            var name = reader.GetString()!;
-            reader.Read();
-            var value = JsonText.Take(ref reader, json);
+            var name = reader.Token.GetString()!;
+            var value = reader.TakeMember();
             if (members._all.TryGetValue(name, out var earlier) && !earlier.Span.SequenceEqual(value.Span))
             {
                 members.Repeated ??= name;
@@ -239,16 +238,16 @@ internal sealed class JsonMembers
             return [];
         }
 
-        var reader = JsonText.Begin(json.Span);
+        var reader = JsonSplitter.OfWellFormed(json);
         if (reader.TokenType != JsonTokenType.StartArray)
         {
-            throw Expected(Path(name), "an array", JsonText.Show(reader));
+            throw Expected(Path(name), "an array", JsonText.Show(reader.Token));
         }
 
         var items = new List<ReadOnlyMemory<byte>>();
-        while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+        while (reader.ReadElement())
         {
-            items.Add(JsonText.Take(ref reader, json));
+            items.Add(reader.Take());
         }
 
         return items;

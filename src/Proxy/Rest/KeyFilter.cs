@@ -46,7 +46,7 @@ internal static class KeyFilter
         {
             while (!isArray || (reader.Read() && reader.TokenType != JsonTokenType.EndArray))
             {
-                ScalarText.Add(keys, field.DataType, DataType.None, ref reader, json);
+                ScalarText.AddToken(keys, field.DataType, ref reader);
                 if (!isArray)
                 {
                     break;

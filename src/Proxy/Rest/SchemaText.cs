@@ -151,11 +151,10 @@ internal static class SchemaText
             throw field.Unexpected("defaultValue", "a value");
         }
 
-        var reader = JsonText.Begin(json.Span);
         var value = new ScalarField();
         try
         {
-            ScalarText.Add(value, type, DataType.None, ref reader, json);
+            ScalarText.Add(value, type, DataType.None, json);
         }
         catch (FormatException e)
         {

@@ -78,8 +78,8 @@ internal static class SearchText
             var reader = JsonText.Begin(items[i].Span);
             try
             {
-                value.Values.Add(isList ? UnsafeByteOperations.UnsafeWrap(VectorText.ReadList(ref reader, type, dim))
-                    : !isText ? UnsafeByteOperations.UnsafeWrap(VectorText.Read(ref reader, type, dim))
+                value.Values.Add(isList ? UnsafeByteOperations.UnsafeWrap(VectorText.ReadList(items[i], type, dim))
+                    : !isText ? UnsafeByteOperations.UnsafeWrap(VectorText.Read(items[i].Span, type, dim))
                     : reader.TokenType == JsonTokenType.String ? ByteString.CopyFrom(Encoding.UTF8.GetBytes(reader.GetString()!))
                     : throw new FormatException($"expected a string, found {JsonText.Show(reader)}"));
             }

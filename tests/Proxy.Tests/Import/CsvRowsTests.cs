@@ -46,6 +46,17 @@ public sealed class CsvRowsTests
     }
 
     [Theory]
+    [InlineData("[1,2,3]", "expected dim 2, found 3 numbers; the cell is '[1,2,3]'")]
+    [InlineData("[1]", "expected dim 2, found 1 numbers; the cell is '[1]'")]
+    [InlineData("[1,2]3", "expected the end at character 6")]
+    public async Task Cell_that_is_not_exactly_one_vector_is_rejected(string cell, string part)
+    {
+        var reader = new ImportReader("id:Int64 v:FloatVector");
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => reader.ReadAsync("a.csv", $"id,v\n1,\"{cell}\""));
+        Assert.Contains(part, error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("id;price\n1;1,234\n2;0,5", "id=1 price=1.234", "id=2 price=0.5")]
     [InlineData("id,price\n1,1.234", "id=1 price=1.234")]
     [InlineData("id,name\n1,\"\"\n2,\n\"3\",\"\"\n4, a ", "id=1 name=''", "id=2", "id=3 name=''", "id=4 name=' a '")]

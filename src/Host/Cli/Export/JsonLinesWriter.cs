@@ -156,6 +156,9 @@ internal sealed class JsonLinesWriter : IRowWriter
             case MapArray maps:
                 WriteSparseVector(maps, at);
                 break;
+            case ListArray { Values: FloatArray elements } lists:
+                FloatArrayWriter.Write(_json, elements.Values[lists.ValueOffsets[at]..lists.ValueOffsets[at + 1]]);
+                break;
             case ListArray lists:
                 WriteList(lists, at);
                 break;

@@ -45,45 +45,44 @@ internal sealed class RowReader(CollectionSchema schema)
 
     private void ReadRows(ReadOnlyMemory<byte> json)
     {
-        var reader = JsonText.Begin(json.Span);
+        var reader = JsonSplitter.OfWellFormed(json);
         if (reader.TokenType != JsonTokenType.StartArray)
         {
-            throw RestException.Rows($"data: expected an array of rows, found {JsonText.Show(reader)}");
+            throw RestException.Rows($"data: expected an array of rows, found {JsonText.Show(reader.Token)}");
         }
 
-        while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+        while (reader.ReadElement())
         {
-            Add(ref reader, json);
+            Add(ref reader);
         }
     }
 
     /// <summary>Where a value is, for messages.</summary>
     private string Place(string? name) => name is null ? $"data[{Count}]" : $"data[{Count}].{name}";
 
-    private void Add(ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    private void Add(ref JsonSplitter reader)
     {
         if (reader.TokenType != JsonTokenType.StartObject)
         {
-            throw RestException.Rows($"{Place(null)}: expected an object, found {JsonText.Show(reader)}");
+            throw RestException.Rows($"{Place(null)}: expected an object, found {JsonText.Show(reader.Token)}");
         }
 
         _keys.ResetWrittenCount();
         using var keys = new Utf8JsonWriter(_keys, JsonText.WriterOptions);
         keys.WriteStartObject();
         var next = 0; // Rows mostly have their fields in one order.
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        while (reader.ReadName())
         {
-            RequireValidName(reader);
-            var at = IndexOf(reader, next);
+            RequireValidName(reader.Token);
+            var at = IndexOf(reader.Token, next);
             if (at < 0)
             {
-                AddKey(keys, ref reader, json);
+                AddKey(keys, ref reader);
                 continue;
             }
 
             next = at + 1;
-            reader.Read();
-            Add(_columns[at], ref reader, json);
+            Add(_columns[at], reader.TakeMember());
         }
 
         keys.WriteEndObject();
@@ -127,7 +126,7 @@ internal sealed class RowReader(CollectionSchema schema)
         return -1;
     }
 
-    private void Add(RowColumn column, ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    private void Add(RowColumn column, ReadOnlyMemory<byte> json)
     {
         if (column.Count > Count)
         {
@@ -136,7 +135,7 @@ internal sealed class RowReader(CollectionSchema schema)
 
         try
         {
-            column.Add(ref reader, json);
+            column.Add(json);
         }
         catch (FormatException e)
         {
@@ -148,18 +147,17 @@ internal sealed class RowReader(CollectionSchema schema)
         }
     }
 
-    private void AddKey(Utf8JsonWriter keys, ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
+    private void AddKey(Utf8JsonWriter keys, ref JsonSplitter reader)
     {
-        var name = reader.GetString()!;
+        var name = reader.Token.GetString()!;
         if (!schema.EnableDynamicField || name == CoreSchema.DynamicFieldName)
         {
             throw RestException.Rows($"{Place(name)}: expected one of {string.Join(", ", _columns.Select(c => c.Name))}"
                 + (schema.EnableDynamicField ? ", or a dynamic key" : "; the collection has no dynamic field"));
         }
 
-        reader.Read();
         keys.WritePropertyName(name);
-        keys.WriteRawValue(JsonText.Take(ref reader, json).Span, skipInputValidation: true);
+        keys.WriteRawValue(reader.TakeMember().Span, skipInputValidation: true);
         _hasDynamic = true;
     }
 

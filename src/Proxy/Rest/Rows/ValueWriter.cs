@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
+using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Rows;
 
@@ -115,12 +116,11 @@ internal sealed class ValueWriter(FieldData column, bool takesInt64)
             return;
         }
 
-        var reader = JsonText.Begin(document.Span);
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        var reader = JsonSplitter.Checking(document);
+        while (reader.ReadName())
         {
-            var name = NameOf(reader);
-            reader.Read();
-            var value = JsonText.Take(ref reader, document);
+            var name = NameOf(reader.Token);
+            var value = reader.TakeMember();
             if (!OmittedKeys.Contains(name))
             {
                 json.WritePropertyName(name);
@@ -185,7 +185,24 @@ internal sealed class ValueWriter(FieldData column, bool takesInt64)
         json.WriteStartObject();
         json.WriteStartObject("Data");
         json.WriteStartObject(array.DataCase.ToString());
-        json.WriteStartArray("data");
+        json.WritePropertyName("data");
+        if (array.FloatData is { } floats)
+        {
+            FloatArrayWriter.Write(json, UnsafeCollectionOperations.AsSpan(floats.Data));
+        }
+        else
+        {
+            WriteElements(json, array);
+        }
+
+        json.WriteEndObject();
+        json.WriteEndObject();
+        json.WriteEndObject();
+    }
+
+    private static void WriteElements(Utf8JsonWriter json, ScalarField array)
+    {
+        json.WriteStartArray();
         switch (array.DataCase)
         {
             case ScalarField.DataOneofCase.BoolData:
@@ -197,9 +214,6 @@ internal sealed class ValueWriter(FieldData column, bool takesInt64)
             case ScalarField.DataOneofCase.LongData:
                 WriteAll(array.LongData.Data, json.WriteNumberValue);
                 break;
-            case ScalarField.DataOneofCase.FloatData:
-                WriteAll(array.FloatData.Data, json.WriteNumberValue);
-                break;
             case ScalarField.DataOneofCase.DoubleData:
                 WriteAll(array.DoubleData.Data, json.WriteNumberValue);
                 break;
@@ -209,9 +223,6 @@ internal sealed class ValueWriter(FieldData column, bool takesInt64)
         }
 
         json.WriteEndArray();
-        json.WriteEndObject();
-        json.WriteEndObject();
-        json.WriteEndObject();
     }
 
     private static void WriteAll<T>(IEnumerable<T> values, Action<T> write)
@@ -240,13 +251,7 @@ internal sealed class ValueWriter(FieldData column, bool takesInt64)
         switch (vectors.DataCase)
         {
             case VectorField.DataOneofCase.FloatVector:
-                json.WriteStartArray();
-                for (var i = row * dim; i < (row + 1) * dim; i++)
-                {
-                    json.WriteNumberValue(vectors.FloatVector.Data[i]);
-                }
-
-                json.WriteEndArray();
+                FloatArrayWriter.Write(json, UnsafeCollectionOperations.AsSpan(vectors.FloatVector.Data).Slice(row * dim, dim));
                 break;
             case VectorField.DataOneofCase.SparseFloatVector:
                 json.WriteStartObject();
