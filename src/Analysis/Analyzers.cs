@@ -43,9 +43,11 @@ internal static class Analyzers
         var isStandard = tokenizer.IsText && tokenizer.AsText() == "standard" && pipeline.Count == 1 && context.IgnoresCase;
         if (version >= AnalyzerVersions.Fourth && options.Find("type") is null && options.Find("tokenizer") is null)
         {
-            return new TextAnalyzer(ByGrams(Grams.All).Analyze)
+            var all = ByGrams(Grams.All);
+            return new TextAnalyzer(all.Analyze)
             {
                 IsStandard = isStandard,
+                ForIndexing = new TextAnalyzer(text => all.Analyze(text).Select(GramTokenizer.WithPhrasePosition)),
                 ForRanking = ByGrams(Grams.PairsAndLonger),
                 ForMatching = ByGrams(Grams.Longest),
                 Phrases = new PhraseRules(ByGrams(Grams.Single), CharacterTerms: _ => [], Literal: text => text),
@@ -53,13 +55,17 @@ internal static class Analyzers
         }
 
         var tokenize = TokenizerTable.Components.Create(tokenizer, context);
-        var words = new TextAnalyzer(text => Analyze(text, normalized => DictionaryPhrases.Renumber(normalized, tokenize)));
+        if (context is not { Normalizes: true, UsesDictionary: true })
+        {
+            return new TextAnalyzer(text => Analyze(text, tokenize)) { IsStandard = isStandard };
+        }
+
+        var renumbered = new TextAnalyzer(text => Analyze(text, normalized => DictionaryPhrases.Renumber(normalized, tokenize)));
+        var words = new TextAnalyzer(text => renumbered.Analyze(text).Where(token => token.Position != TextToken.NoPosition));
         return new TextAnalyzer(text => Analyze(text, tokenize))
         {
-            IsStandard = isStandard,
-            Phrases = context is { Normalizes: true, UsesDictionary: true }
-                ? new PhraseRules(words, DictionaryPhrases.CharacterTerms, text => DictionaryPhrases.Delimit(context.Respell(text)))
-                : null,
+            ForIndexing = renumbered,
+            Phrases = new PhraseRules(words, DictionaryPhrases.CharacterTerms, text => DictionaryPhrases.Delimit(context.Respell(text))),
         };
 
         TextAnalyzer ByGrams(Grams grams)

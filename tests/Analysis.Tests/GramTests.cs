@@ -74,7 +74,7 @@ public sealed class GramTests
         {
             var all = random.GetItems(characters, 12);
             var (text, part) = (string.Concat(all), string.Concat(all.Skip(random.Next(8)).Take(random.Next(1, 6))));
-            var terms = _default.IndexTerms(text).ToHashSet();
+            var terms = _default.Tokens(text).ToHashSet();
             foreach (var query in new[] { TextQuery.AnyOf(_default, part, 1), TextQuery.Phrase(_default, part, 0) })
             {
                 Assert.Equal(part.Trim('。').Length > 0, query.IsMatch(text));

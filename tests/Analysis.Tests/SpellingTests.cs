@@ -152,12 +152,13 @@ public sealed class SpellingTests
             text => Assert.Equal(analyzer.Join(text), analyzer.Join(Normalizer2.NFDInstance.Normalize(text))));
     }
 
-    /// <summary>Also checks that the index would not have excluded a matching row.</summary>
+    /// <summary>Also checks that an index without positions would not have excluded a matching row.</summary>
     private static bool HasPhrase(TextAnalyzer analyzer, string text, string phrase, int slop = 0)
     {
         var query = TextQuery.Phrase(analyzer, phrase, slop);
         var isMatch = query.IsMatch(text);
-        Assert.False(isMatch && query.Tokens.Select(t => t.Token).Except(analyzer.IndexTerms(text)).Any());
+        var terms = analyzer.Tokens(text).Concat(analyzer.Phrases?.CharacterTerms(text) ?? []);
+        Assert.False(isMatch && query.Tokens.Select(t => t.Token).Except(terms).Any());
         return isMatch;
     }
 }

@@ -63,6 +63,31 @@ public sealed class TextIndexTests
     }
 
     [Fact]
+    public async Task File_of_an_earlier_release_is_kept_until_it_has_been_built_again()
+    {
+        await using var world = new World();
+        var segment = await FlushAsync(world, s_english);
+        var old = segment.Indexes[0] with { IndexId = 1_000_000_000_000_000 + s_english.Id.Value };
+        segment = segment with { Indexes = [old] };
+        await world.Coordinator.PutAsync(CatalogKeys.Segment(s_collection, segment.Id), CatalogCodec.Encode(segment));
+        Assert.Equal(old, await CollectAsync());
+
+        await using (world.Start())
+        {
+            await world.UntilAsync(s => s.FindSegment(s_collection, segment.Id)!.Indexes.Any(file => file != old));
+        }
+
+        Assert.Equal(MatchIndexes.IdOf(s_english.Id), (await CollectAsync()).IndexId);
+
+        async Task<SegmentIndexRecord> CollectAsync()
+        {
+            using var lease = await GarbageTests.LeaseAsync(world);
+            await GarbageTests.Collector(world, lease, new LiveAttempts()).CollectAsync(lease, default);
+            return Assert.Single((await world.View.RefreshAsync(default)).FindSegment(s_collection, segment.Id)!.Indexes);
+        }
+    }
+
+    [Fact]
     public async Task Field_with_an_unsupported_analyzer_is_skipped()
     {
         await using var world = new World();

@@ -12,13 +12,14 @@ public sealed class ColdPostingsTests
     private static readonly TextAnalyzer s_analyzer = new(text => text.Split(' ').Select((word, i) => new TextToken(word, i, 0, 0)));
 
     /// <summary>The example of docs/formats/cold-postings.md.</summary>
-    private static byte[] Golden => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Golden", "cold-postings-1.bin"));
+    private static byte[] Golden => GoldenOf(version: 2);
 
     [Fact]
     public async Task File_has_its_documented_bytes()
     {
         Assert.Equal(Convert.ToHexString(Golden), Convert.ToHexString((await BuildAsync(["red fox", "hen", "red hen"])).File.Span));
         Assert.Equal(0b110UL, Match(Golden, GoldenHeadBytes, 3, "hen").Words[0]);
+        Assert.Equal(0b110UL, Match(GoldenOf(version: 1), GoldenHeadBytes, 3, "hen").Words[0]);
     }
 
     [Fact]
@@ -46,6 +47,9 @@ public sealed class ColdPostingsTests
             Assert.DoesNotContain(texts.Index(), text => found[text.Index] != (text.Item == token));
         }
     }
+
+    private static byte[] GoldenOf(int version) =>
+        File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Golden", $"cold-postings-{version}.bin"));
 
     private static BitSet Match(byte[] file, int headBytes, int rows, string token)
     {

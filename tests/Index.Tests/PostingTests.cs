@@ -6,7 +6,7 @@ namespace MiniMilvus.Index.Tests;
 public sealed class PostingTests
 {
     [Fact]
-    public void A_block_made_of_blocks_has_the_rows_of_each_term()
+    public void A_block_has_the_rows_of_each_term()
     {
         var random = new Random(1);
         uint[] terms = [0, 1, 7, 70_000, 5_000_000, int.MaxValue, uint.MaxValue - 1];
@@ -15,33 +15,19 @@ public sealed class PostingTests
             .. Enumerable.Range(0, 900).Select(_ => terms.Where(_ => random.Next(3) == 0)
                 .Select(t => new SparseElement(t, random.Next(4) * random.NextSingle())).ToArray()),
         ];
-        using var whole = new PostingBlockBuilder(100, hasSums: true);
-        using var merged = new PostingBlockBuilder(100, hasSums: true);
-        for (int first = 0; first < rows.Length; first += 300)
+        using var builder = new PostingBlockBuilder(100);
+        Array.ForEach(rows, row => builder.Add(row));
+        PostingBlock block = builder.Build();
+        Assert.Equal((100, 900), (block.FirstRow, block.Rows));
+        Assert.Equal(rows.Select(r => (float)r.Sum(t => (double)t.Value)), block.Sums!);
+        foreach (uint term in terms.Append(3u))
         {
-            using var part = new PostingBlockBuilder(100 + first, hasSums: true);
-            foreach (SparseElement[] row in rows[first..(first + 300)])
-            {
-                whole.Add(row);
-                part.Add(row);
-            }
-
-            merged.Add(part.Build());
-        }
-
-        foreach (PostingBlock block in new[] { whole.Build(), merged.Build() })
-        {
-            Assert.Equal((100, 900), (block.FirstRow, block.Rows));
-            Assert.Equal(rows.Select(r => (float)r.Sum(t => (double)t.Value)), block.Sums!);
-            foreach (uint term in terms.Append(3u))
-            {
-                (int Row, float Weight)[] expected =
-                    [.. rows.SelectMany((r, i) => r.Where(t => t.Index == term && t.Value > 0).Select(t => (i, t.Value)))];
-                uint[] found = block.Find(term, out float highest).ToArray();
-                Assert.Equal(expected.Select(e => e.Row), found.Select(PostingBlock.RowOf));
-                Assert.All(expected.Zip(found), pair =>
-                    Assert.InRange(PostingBlock.WeightOf(pair.Second), pair.First.Weight, Math.Min(highest, pair.First.Weight * 1.0079f)));
-            }
+            (int Row, float Weight)[] expected =
+                [.. rows.SelectMany((r, i) => r.Where(t => t.Index == term && t.Value > 0).Select(t => (i, t.Value)))];
+            uint[] found = block.Find(term, out float highest).ToArray();
+            Assert.Equal(expected.Select(e => e.Row), found.Select(PostingBlock.RowOf));
+            Assert.All(expected.Zip(found), pair =>
+                Assert.InRange(PostingBlock.WeightOf(pair.Second), pair.First.Weight, Math.Min(highest, pair.First.Weight * 1.0079f)));
         }
     }
 

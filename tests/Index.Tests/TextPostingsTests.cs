@@ -10,7 +10,7 @@ public sealed class TextPostingsTests
     private static readonly TextAnalyzer s_analyzer = new(text => text.Split(' ').Select((word, i) => new TextToken(word, i, 0, 0)));
 
     /// <summary>The example of docs/formats/text-postings.md.</summary>
-    private static byte[] Golden => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Golden", "text-postings-1.bin"));
+    private static byte[] Golden => GoldenOf(version: 2);
 
     [Theory]
     [InlineData(0), InlineData(1), InlineData(PostingBlock.RowsMax + 1_000)]
@@ -41,13 +41,13 @@ public sealed class TextPostingsTests
     }
 
     [Fact]
-    public void Character_terms_are_indexed_beside_the_tokens()
+    public async Task File_that_would_be_too_large_is_of_version_1_and_finds_the_candidates_of_a_phrase()
     {
-        var analyzer = new TextAnalyzer(s_analyzer.Analyze) { Phrases = new(s_analyzer, text => text.Select(c => $"#{c}"), text => text) };
-        var numbers = new TokenNumbers();
-        string[] texts = ["abc"];
-        Assert.Equal(4, new TextTerms(analyzer, numbers).Of(new StringColumn(default, texts), 0).Length);
-        Assert.All(TextQuery.Phrase(analyzer, "bc", 0).Tokens, term => Assert.NotNull(numbers.Find(term.Token)));
+        string[] texts = ["red fox", "hen", "red hen"];
+        var file = await TextPostingsWriter.BuildAsync(new StringColumn(default, texts), s_analyzer, 100, new Threads(), default);
+
+        Assert.Equal(GoldenOf(version: 1), file.ToArray());
+        Assert.Equal([2], RowsOf(TextPostings.Open(file, 3), TextQuery.Phrase(s_analyzer, "hen red", 0)));
     }
 
     [Fact]
@@ -57,8 +57,10 @@ public sealed class TextPostingsTests
         Assert.Equal(Convert.ToHexString(golden), Convert.ToHexString((await BuildAsync(["red fox", "hen", "red hen"])).Span));
         Assert.Equal([2], RowsOf(TextPostings.Open(golden, 3), TextQuery.AnyOf(s_analyzer, "hen red", 2)));
 
-        golden[8] = 2;
-        Assert.Contains("expected version 1, found 2",
+        Assert.Empty(RowsOf(TextPostings.Open(golden, 3), TextQuery.Phrase(s_analyzer, "hen red", 0)));
+
+        golden[8] = 3;
+        Assert.Contains("expected version 1 or 2, found 3",
             Assert.Throws<InvalidDataException>(() => TextPostings.Open(golden, 3)).Message, StringComparison.Ordinal);
     }
 
@@ -66,7 +68,12 @@ public sealed class TextPostingsTests
     public void Truncated_file_is_rejected_and_a_flipped_bit_is_rejected_or_safe_to_search()
     {
         byte[] file = Golden;
-        var query = TextQuery.AnyOf(s_analyzer, "fox hen red", 2);
+        TextQuery[] queries =
+        [
+            TextQuery.AnyOf(s_analyzer, "fox hen red", 2),
+            TextQuery.Phrase(s_analyzer, "red hen", 0),
+            TextQuery.Phrase(s_analyzer, "fox red", 99),
+        ];
         for (int length = 0; length < file.Length; length++)
             Assert.Throws<InvalidDataException>(() => TextPostings.Open(file.AsMemory(0, length), 3));
 
@@ -74,10 +81,13 @@ public sealed class TextPostingsTests
         {
             byte[] damaged = [.. file];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
-            Exception? failure = Record.Exception(() => TextPostings.Open(damaged, 3).Find(query));
+            Exception? failure = Record.Exception(() => Array.ForEach(queries, query => TextPostings.Open(damaged, 3).Find(query)));
             Assert.True(failure is null or InvalidDataException, $"bit {bit}: {failure}");
         }
     }
+
+    private static byte[] GoldenOf(int version) =>
+        File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Golden", $"text-postings-{version}.bin"));
 
     private static List<int> RowsOf(TextPostings postings, TextQuery query)
     {

@@ -122,19 +122,21 @@ public sealed class PostingTests
     }
 
     [Theory]
-    [InlineData("phrase_match(text, 'red fox')", false, true)]
-    [InlineData("phrase_match(text, 'red fox')", true, true)]
-    [InlineData("id >= 100 and phrase_match(text, 'blue whale')", false, true)]
-    [InlineData("id >= 100 and phrase_match(text, 'blue whale')", true, true)]
-    [InlineData("not phrase_match(text, 'red fox')", false, true)]
-    [InlineData("phrase_match(text, 'fox red') or id == 7", false, true)]
-    [InlineData("phrase_match(text, 'whale blue')", false, false)]
-    public void Order_of_a_common_phrase_is_tested_only_for_the_rows_that_a_read_asks_about(string text, bool inKeyOrder, bool isDeferred)
+    [InlineData("phrase_match(text, 'red fox')", null)]
+    [InlineData("phrase_match(text, 'fox red', 2)", 10)]
+    [InlineData("id >= 100 and phrase_match(text, 'blue whale')", 10)]
+    [InlineData("not phrase_match(text, 'red fox')", null)]
+    [InlineData("phrase_match(text, 'fox red') or id == 7", 10)]
+    public void Phrase_analyzes_only_the_rows_that_have_no_index(string text, int? wanted)
     {
         const int Rows = 12_000;
         var segment = GrowingSegment.Create(new SegmentId(1), World.Partition, s_schema, _ => default, new QueryNodeOptions());
         Append(0, Rows);
-        Extend(segment);
+        while (segment.Postings.HasWork(segment))
+        {
+            Extend(segment);
+        }
+
         Append(Rows, 20); // These rows have no index.
         var analyzed = 0;
         var analyzer = new TextAnalyzer(row =>
@@ -144,11 +146,13 @@ public sealed class PostingTests
         });
         var filter = ColumnPredicate.Compile(TextFilter.WithAnalyzers(FilterExpression.Parse(text, s_schema)!, _ => analyzer));
 
-        var lazy = VisibleRows.At(segment, Timestamp.Max, filter, wanted: 10, isInKeyOrder: inKeyOrder);
+        analyzed = 0;
+        var found = VisibleRows.At(segment, Timestamp.Max, filter, wanted: wanted);
 
-        Assert.Equal((isDeferred, isDeferred), (lazy.Recheck is not null, analyzed < 100));
-        var (all, rows) = (VisibleRows.At(segment, Timestamp.Max, filter), Enumerable.Range(100, Rows - 80).ToList());
-        Assert.Equal(rows.Where(all.Contains), rows.Where(row => lazy.Contains(row) && lazy.Recheck?.Invoke(row) != false));
+        Assert.InRange(analyzed, 1, 20);
+        Assert.Null(found.Recheck);
+        segment.Postings = SegmentPostings.None;
+        Assert.Equal(VisibleRows.At(segment, Timestamp.Max, filter).Allowed!.Words.ToArray(), found.Allowed!.Words.ToArray());
 
         void Append(int first, int count) => segment.Append(Batch([.. Enumerable.Range(first, count)],
             i => i % 23 == 1 ? "a blue whale" : i % 3 == 0 ? "a fox red" : "a red fox", _ => default), new Timestamp(9), 0);

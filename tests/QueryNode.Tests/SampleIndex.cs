@@ -33,7 +33,8 @@ internal sealed record SampleIndex(IndexFormat Format, ReadOnlyMemory<byte> Cont
         var random = new Random(number);
         if (index.Text is { } text)
         {
-            var found = text.Find(TextQuery.AnyOf(s_analyzer, string.Join(' ', Terms(random, 3)), 1));
+            var words = string.Join(' ', Terms(random, 3));
+            var found = text.Find(number % 2 == 0 ? TextQuery.AnyOf(s_analyzer, words, 1) : TextQuery.Phrase(s_analyzer, $"3 {number}", 4));
             return string.Join(',', Enumerable.Range(0, Rows).Where(found.Get));
         }
 

@@ -56,8 +56,8 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
         var fork = new SealedSegment(new SegmentId(2), World.Partition, _segment);
 
         Assert.False(_segment.Postings.HasWork(_segment));
-        Assert.Equal(2, FilterAndCountAnalyzedRows(_segment));
-        Assert.Equal(2, FilterAndCountAnalyzedRows(fork));
+        Assert.Equal(0, FilterAndCountAnalyzedRows(_segment));
+        Assert.Equal(0, FilterAndCountAnalyzedRows(fork));
         Assert.Equal(_segment.DataBytes + record.Indexes[0].Bytes, _parts.Sealed.Used);
         fork.Release();
         Assert.Equal(0, _parts.Sealed.Used);
@@ -68,13 +68,26 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
     {
         var built = _segment.Postings.Find(s_field.Id)!;
         built.Extend(_segment, default);
-        Assert.Equal(2, FilterAndCountAnalyzedRows(_segment));
+        Assert.Equal(0, FilterAndCountAnalyzedRows(_segment));
 
         await _parts.Loader.LoadIndexesAsync(_segment, await WriteIndexAsync(), _collection, default);
         Assert.True(built.HasWork(_segment));
         built.Extend(_segment, default);
         Assert.Equal(0, built.Bytes);
+        Assert.Equal(0, FilterAndCountAnalyzedRows(_segment));
+    }
+
+    [Fact]
+    public async Task File_of_an_earlier_release_serves_until_its_replacement_is_built()
+    {
+        var old = await WriteIndexAsync(hasPositions: false);
+        Assert.Equal(1, await _parts.Loader.LoadIndexesAsync(_segment, old, _collection, default));
         Assert.Equal(2, FilterAndCountAnalyzedRows(_segment));
+
+        var both = old with { Indexes = old.Indexes.AddRange((await WriteIndexAsync()).Indexes) };
+        Assert.Equal(1, await _parts.Loader.LoadIndexesAsync(_segment, both, _collection, default));
+        Assert.Equal(0, await _parts.Loader.LoadIndexesAsync(_segment, both, _collection, default));
+        Assert.Equal(0, FilterAndCountAnalyzedRows(_segment));
     }
 
     [Fact]
@@ -98,7 +111,7 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
         Assert.True(_segment.Postings.HasWork(_segment));
     }
 
-    /// <summary>With an index, only the two rows that contain both words are analyzed for their order.</summary>
+    /// <summary>Without positions, the two rows that contain both words are analyzed for their order.</summary>
     private int FilterAndCountAnalyzedRows(SealedSegment segment)
     {
         var analyzed = new List<string>();
@@ -112,11 +125,13 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
         return s_texts.Count(analyzed.Contains);
     }
 
-    private async Task<SegmentRecord> WriteIndexAsync(string damage = "")
+    private async Task<SegmentRecord> WriteIndexAsync(string damage = "", bool hasPositions = true)
     {
         var reader = await SegmentReader.OpenAsync(_world.Objects, _record.ManifestPath, default);
-        var (id, texts) = (MatchIndexes.IdOf(s_field.Id), new StringColumn(s_field.Id, s_texts.AsMemory(damage == "other rows" ? 1 : 0)));
-        var content = await TextPostingsWriter.BuildAsync(texts, TextAnalyzer.Of(s_field), new TestPool(), default);
+        var id = hasPositions ? MatchIndexes.IdOf(s_field.Id) : 1_000_000_000_000_000 + s_field.Id.Value;
+        var texts = new StringColumn(s_field.Id, s_texts.AsMemory(damage == "other rows" ? 1 : 0));
+        var bytesMax = hasPositions ? int.MaxValue : 0;
+        var content = await TextPostingsWriter.BuildAsync(texts, TextAnalyzer.Of(s_field), bytesMax, new TestPool(), default);
         var file = IndexFile.Encode(id, reader.Indexed(s_field.Id), content).ToArray();
         file[file.Length / 2] ^= (byte)(damage == "flipped" ? 1 : 0);
         var path = ObjectPaths.IndexFile(World.Collection, World.Partition, _record.Id, id, 1);

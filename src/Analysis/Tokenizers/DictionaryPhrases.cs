@@ -14,13 +14,13 @@ internal static partial class DictionaryPhrases
 
     /// <summary>
     /// Assigns positions that do not depend on spelling: one for each word, or for each character of a script without spaces, where words
-    /// overlap. White space is dropped, and punctuation shares the position of the next word.
+    /// overlap. White space has none, and punctuation shares the position of the next word.
     /// </summary>
     public static IEnumerable<TextToken> Renumber(string text, Tokenizer tokenizer)
     {
-        var tokens = tokenizer(text).Where(token => !string.IsNullOrWhiteSpace(token.Text)).ToList();
+        var tokens = tokenizer(text).ToList();
         var unitsBefore = new int[text.Length + 1];
-        foreach (var word in tokens.Where(token => !token.Text.EnumerateRunes().All(Rune.IsPunctuation)))
+        foreach (var word in tokens.Where(token => !IsSpace(token) && !token.Text.EnumerateRunes().All(Rune.IsPunctuation)))
         {
             unitsBefore[word.Start + 1] = 1;
         }
@@ -35,7 +35,9 @@ internal static partial class DictionaryPhrases
             unitsBefore[at] += unitsBefore[at - 1];
         }
 
-        return tokens.Select(token => token with { Position = unitsBefore[token.Start] });
+        return tokens.Select(token => token with { Position = IsSpace(token) ? TextToken.NoPosition : unitsBefore[token.Start] });
+
+        static bool IsSpace(TextToken token) => string.IsNullOrWhiteSpace(token.Text);
     }
 
     /// <summary>The prefix, a soft hyphen, is in no normalized token, so text_match never finds these terms.</summary>

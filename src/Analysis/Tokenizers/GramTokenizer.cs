@@ -39,6 +39,10 @@ internal static class GramTokenizer
     public static IEnumerable<TextToken> Tokenize(string text, Grams grams) =>
         HasUnspaced(text) ? Split(text, grams) : WordSplitter.Standard(text);
 
+    /// <summary>Phrases compare only the tokens of <see cref="Grams.Single"/>.</summary>
+    public static TextToken WithPhrasePosition(TextToken token) =>
+        token.PositionLength == 1 ? token : token with { Position = TextToken.NoPosition };
+
     private static bool HasUnspaced(ReadOnlySpan<char> text)
     {
         var first = text.IndexOfAnyInRange(FirstUnspaced, LastUnspaced);

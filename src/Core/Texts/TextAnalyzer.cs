@@ -25,15 +25,15 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     /// <summary>Likewise, the analyzer of text_match queries.</summary>
     internal TextAnalyzer ForMatching { get => field ?? this; init; }
 
+    /// <summary>The same tokens, with the positions of <see cref="PhraseRules.Words"/>, so that an index needs only one analysis.</summary>
+    internal TextAnalyzer ForIndexing { get => field ?? this; init; }
+
     /// <summary>Whether the tokens of ASCII text are exactly its runs of letters and digits, in lowercase.</summary>
     internal bool IsStandard { get; init; }
 
     public IEnumerable<TextToken> Analyze(string text) => analyze(text);
 
     public IEnumerable<string> Tokens(string text) => analyze(text).Select(t => t.Text);
-
-    /// <summary>What the index of a field with enable_match stores for a text.</summary>
-    public IEnumerable<string> IndexTerms(string text) => Tokens(text).Concat(Phrases?.CharacterTerms(text) ?? []);
 
     /// <summary>The tokens with their positions.</summary>
     public IEnumerable<(string Token, int Place)> Places(string text) => analyze(text).Select(t => (t.Text, t.Position));

@@ -29,12 +29,14 @@ public sealed class TextQuery
             _numbers = Tokens.Select((t, number) => (t.Token, number)).ToFrozenDictionary(
                 t => t.Token, t => t.number, StringComparer.Ordinal);
             _phrase = new PhraseWindow(Tokens.Select(t => _places[t.Token]), most);
+            Phrases = [new Phrase(tokens, most)];
         }
 
         if (rules is not null && _places.Keys.SelectMany(rules.CharacterTerms).Distinct().ToList() is [_, ..] characters)
         {
             var literal = rules.Literal(text);
             _occursIn = other => rules.Literal(other).Contains(literal, StringComparison.Ordinal);
+            Phrases = [new Phrase(tokens, slop ?? 0), new Phrase([.. PhraseRules.TermsOf(literal)], slop: 0)];
             Tokens = [.. characters.Select(term => (term, 1))];
             Minimum = Tokens.Length;
         }
@@ -46,8 +48,11 @@ public sealed class TextQuery
     /// <summary>What the tokens that a text has must count together.</summary>
     public int Minimum { get; }
 
-    /// <summary>Whether their order matters too: then only the text itself can tell.</summary>
+    /// <summary>Whether their order matters too: then only positions, or the text itself, can tell.</summary>
     public bool HasOrder => _phrase is not null || _occursIn is not null;
+
+    /// <summary>If <see cref="HasOrder"/>, a text matches exactly if its index terms contain one of these.</summary>
+    internal ImmutableArray<Phrase> Phrases { get; } = [];
 
     public static TextQuery AnyOf(TextAnalyzer analyzer, string text, int minimum) => new(analyzer, text, Math.Max(1, minimum), null);
 

@@ -328,9 +328,9 @@ internal sealed class GarbageCollector(
             _changed.Add(collection.Id);
         }
 
-        // Remove the records of dropped indexes. The next pass then finds their files unreferenced and deletes them.
+        // Remove the records of dropped and replaced indexes. The next pass then finds their files unreferenced and deletes them.
         var dropped = segments.SelectMany(s =>
-            s.Indexes.Where(f => collection.AllIndexes().All(i => i.Id != f.IndexId)).Select(f => (s, f)));
+            s.Indexes.Where(f => collection.AllIndexes().All(i => i.Id != s.IndexServedBy(f))).Select(f => (s, f)));
         foreach (var (segment, file) in dropped)
         {
             await lease.CommitAsync(new DiscardIndex(channel, lease.Term, segment.Id, collection.Id, file.IndexId, file.Path), ct);

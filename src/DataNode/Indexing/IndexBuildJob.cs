@@ -47,6 +47,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             var (column, view) = await reader.ViewColumnAsync(index.Field, ct);
             // Disposing is safe even after cancellation: a compute job or a put returns only once it has stopped using the view.
             using var columnOwner = view;
+            using var positions = memory.Charge(missing.Field.IsMatched ? column.Bytes : 0); // They are copied into the file.
             var (built, cold) = await BuildFilesAsync(reader, column, missing, ct);
             using var owner = built.Owner;
             var file = missing.Moved is not null ? default : await compute.RunAsync(

@@ -15,8 +15,6 @@ internal sealed class DefaultValueNode(FieldSchema field, PredicateNode inner) :
 
     public override bool IsRowWise => inner.IsRowWise;
 
-    public override bool AnalyzesText => inner.AnalyzesText;
-
     public static PredicateNode Wrap(FieldSchema field, PredicateNode inner) =>
         field.DefaultValueJson is null ? inner : new DefaultValueNode(field, inner);
 

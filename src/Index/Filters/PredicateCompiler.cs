@@ -28,7 +28,7 @@ internal static class PredicateCompiler
         LikeFilter f => new LikeRowNode(f.Operand, f.Pattern, isNegated),
         StartsWithFilter f => new StartsWithNode(f, isNegated),
         SpatialFilter f => CompileSpatial(f, isNegated),
-        TextFilter f => CompileText(f, isNegated),
+        TextFilter f => DefaultValueNode.Wrap(f.Operand.Field, new WordsNode(f.Operand.Field.Id, f.Compile(), isNegated)),
         IsNullFilter { Operand: FieldOperand field } =>
             DefaultValueNode.Wrap(field.Field, new FieldNullNode(field.Field.Id, isNegated)),
         IsNullFilter { Operand: JsonOperand json } => new JsonNullNode(json, isNegated),
@@ -36,16 +36,6 @@ internal static class PredicateCompiler
         ContainsFilter f => new ContainsNode(f.Operand, f.Mode, f.Values, isNegated),
         _ => throw new NotSupportedException(filter.GetType().Name),
     };
-
-    /// <summary>A phrase becomes two conditions, so that the order of its tokens can be tested later, on fewer rows.</summary>
-    private static PredicateNode CompileText(TextFilter filter, bool isNegated)
-    {
-        var (field, query) = (filter.Operand.Field, filter.Compile());
-        PredicateNode exact = DefaultValueNode.Wrap(field, new WordsNode(field.Id, query, isNegated));
-        return query.HasOrder && !isNegated
-            ? new AndOrNode([DefaultValueNode.Wrap(field, new PhraseTokensNode(field.Id, query)), exact], isAnd: true)
-            : exact;
-    }
 
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional geometry package.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -14,9 +14,6 @@ internal abstract class PredicateNode
     /// <summary>Whether each row is decoded and tested separately, which costs many times as much as a columnar comparison.</summary>
     public virtual bool IsRowWise => false;
 
-    /// <summary>Whether testing a row analyzes its text. That costs the same for a single row as in a scan.</summary>
-    public virtual bool AnalyzesText => false;
-
     public abstract void Evaluate(in ColumnBatch batch, Span<ulong> into);
 
     protected static void SetAll(Span<ulong> into, int rows)
@@ -65,8 +62,6 @@ internal sealed class AndOrNode(ImmutableArray<PredicateNode> parts, bool isAnd)
     public bool IsAnd => isAnd;
 
     public override bool IsRowWise => parts.Any(part => part.IsRowWise);
-
-    public override bool AnalyzesText => parts.Any(part => part.AnalyzesText);
 
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
     {

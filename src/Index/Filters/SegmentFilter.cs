@@ -22,7 +22,7 @@ internal interface IFilterSource
     ValueBlock[] BlocksOf(IndexedValue key);
 
     /// <inheritdoc cref="Filters.FindWords"/>
-    BitSet? FindWords(FieldId field, TextQuery query);
+    BitSet? FindWords(FieldId field, TextQuery query, CancellationToken ct);
 }
 
 /// <summary>
@@ -32,7 +32,7 @@ internal interface IFilterSource
 /// indexed                      on the dictionary, and on the newest rows, which have no index yet
 /// not indexed, and narrow      on all remaining rows
 /// not indexed, and wide        later, only on the rows that the read is about to return
-/// a phrase                     its tokens in the text index, and then their order as a condition that is not indexed
+/// text_match or phrase_match   in the text index, and on the newest rows
 /// </code>
 /// </summary>
 /// <param name="seed">The seed for random_sample.</param>
@@ -81,7 +81,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         foreach (PredicateNode part in CheapestFirst([.. bounds.Others.SelectMany(Conjuncts)], rows))
         {
             long cost = IsSlow(part) ? Math.Min(CostOf(part, segment, rows.Length), rows.Count()) : 0;
-            bool isScan = cost > rows.Length / ColumnarSpeedup || part.AnalyzesText;
+            bool isScan = cost > rows.Length / ColumnarSpeedup;
 
             // With SingleTestCost matches in a sample of this size, both ways cost the same.
             int sample = (int)Math.Min(cost / (wanted + SampleRows), SampleRowsMax);
@@ -113,7 +113,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         ImmutableArray<PredicateNode> deferred = [];
         foreach (PredicateNode part in CheapestFirst([.. Conjuncts(predicate.Root)], rows))
         {
-            long costMax = (part.AnalyzesText ? 1 : TestsPerWantedRow) * (wanted + SampleRows) ?? long.MaxValue;
+            long costMax = TestsPerWantedRow * (wanted + SampleRows) ?? long.MaxValue;
             bool isCostly = part.IsRowWise && CostOf(part, segment, rows.Length) > costMax && rows.Count() > costMax;
             if (isCostly && IsWide(new AndOrNode(deferred.Add(part), isAnd: true), rows)) deferred = deferred.Add(part);
             else Narrow(part, rows);
@@ -128,13 +128,12 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
 
     private ImmutableArray<PredicateNode> CheapestFirst(ImmutableArray<PredicateNode> parts, BitSet rows) => parts.Length == 1
         ? parts
-        : [.. parts.OrderBy(part =>
-            (part.AnalyzesText, CostOf(part, segment, rows.Length) * (part.IsRowWise ? ColumnarSpeedup : 1)))];
+        : [.. parts.OrderBy(part => CostOf(part, segment, rows.Length) * (part.IsRowWise ? ColumnarSpeedup : 1))];
 
     private static bool IsSlow(PredicateNode node) =>
         node is AndOrNode both ? both.Parts.Any(IsSlow) : node.IsRowWise || node is IndexedNode { Key.Field.Type: DataType.VarChar };
 
-    /// <summary>False for text_match, which would analyze the row instead of using its postings.</summary>
+    /// <summary>False for text conditions, which would analyze the row instead of using its postings.</summary>
     private static bool CanTestSingly(PredicateNode node) =>
         node is AndOrNode both ? both.Parts.All(CanTestSingly) : node.IsRowWise || node is IndexedNode or FieldNullNode;
 
@@ -245,7 +244,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
 
         BitSet? FindWords(FieldId field, TextQuery query)
         {
-            BitSet? found = segment.FindWords(field, query);
+            BitSet? found = segment.FindWords(field, query, stop);
             wordsEnd = found?.Length ?? 0;
             return found;
         }

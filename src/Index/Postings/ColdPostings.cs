@@ -10,6 +10,9 @@ namespace MiniMilvus.Index.Postings;
 internal readonly record struct ColdTerm(uint Hash, string Token = "")
 {
     public static ColdTerm Of(string token) => new(TokenCounts.Hash(token), token);
+
+    /// <summary>The entry of a token's positions. Its hash differs, so that text_match does not fetch it with the postings.</summary>
+    public static ColdTerm PositionsOf(string token) => new(~TokenCounts.Hash(token), token);
 }
 
 /// <summary>
@@ -19,7 +22,7 @@ internal readonly record struct ColdTerm(uint Hash, string Token = "")
 /// </summary>
 internal sealed class ColdPostings
 {
-    public const int Version = 1, HeaderBytes = 40, PageEntryBytes = 12, ChecksumOffset = 12;
+    public const int Version = 1, VersionWithPositions = 2, HeaderBytes = 40, PageEntryBytes = 12, ChecksumOffset = 12;
 
     /// <summary>Pages at most this far apart are fetched together, because reading the gap is cheaper than another request.</summary>
     private const int GapBytesMax = 16 << 10;
@@ -33,7 +36,7 @@ internal sealed class ColdPostings
     {
         Require(head.Length >= HeaderBytes && head.StartsWith(Magic), "magic MMCOLDPO", $"{head.Length} bytes without it");
         _header = MemoryMarshal.Read<Header>(head[Magic.Length..]);
-        Require(_header.Version == Version, $"version {Version}", _header.Version);
+        Require(_header.Version is Version or VersionWithPositions, $"version {Version} or {VersionWithPositions}", _header.Version);
         ColdLayout.Verify("the head", head[(ChecksumOffset + sizeof(uint))..], _header.Checksum);
         new ColdSource(_header.Rows, _header.ColumnChecksum).Verify(rows, columnChecksum);
         _pages = MemoryMarshal.Cast<byte, Page>(head[HeaderBytes..]).ToArray();
@@ -50,6 +53,17 @@ internal sealed class ColdPostings
     public int Documents => _header.Documents;
 
     public long TotalLength => _header.TotalLength;
+
+    public bool HasPositions => _header.Version == VersionWithPositions;
+
+    /// <summary>The ranges that <see cref="Match"/> needs for the queries, and those that tell which rows are null.</summary>
+    public List<PageRange> Plan(List<TextQuery> queries)
+    {
+        IEnumerable<ColdTerm> terms = queries.SelectMany(query => UsesPositions(query)
+            ? TokensOfPhrases(query).Select(ColdTerm.PositionsOf)
+            : query.Tokens.Select(token => ColdTerm.Of(token.Token)));
+        return Plan(terms, withLengths: Documents < Rows || queries.Exists(UsesPositions));
+    }
 
     /// <summary>The ranges that hold the terms and, if wanted, the document lengths.</summary>
     public List<PageRange> Plan(IEnumerable<ColdTerm> terms, bool withLengths)
@@ -88,13 +102,16 @@ internal sealed class ColdPostings
     }
 
     /// <summary>The postings of a term. The list is empty if no row has the term.</summary>
-    public Enumerator Find(ColdTerm term)
+    public Enumerator Find(ColdTerm term) => Find(term, Rows);
+
+    /// <summary>Enumerates a list of rows or positions, which must be below the limit.</summary>
+    private Enumerator Find(ColdTerm term, int limit)
     {
         for (ReadOnlySpan<byte> rest = PageOf(term) is > 0 and var page ? Fetched(page) : []; !rest.IsEmpty;)
         {
             uint hash = MemoryMarshal.Read<uint>(Take(ref rest, sizeof(uint)));
             ReadOnlySpan<byte> token = Take(ref rest, ReadNumber(ref rest)), postings = Take(ref rest, ReadNumber(ref rest));
-            if (hash == term.Hash && token.SequenceEqual(MemoryMarshal.AsBytes(term.Token.AsSpan()))) return new(postings, Rows);
+            if (hash == term.Hash && token.SequenceEqual(MemoryMarshal.AsBytes(term.Token.AsSpan()))) return new(postings, limit);
         }
 
         return default;
@@ -103,6 +120,7 @@ internal sealed class ColdPostings
     /// <inheritdoc cref="TextPostings.Find"/>
     public BitSet Match(TextQuery query, CancellationToken ct)
     {
+        if (UsesPositions(query)) return MatchPhrases(query, ct);
         var (found, counts) = (new BitSet(Rows), query.Minimum > 1 ? new int[Rows] : null);
         foreach ((string token, int count) in query.Tokens)
         {
@@ -114,6 +132,41 @@ internal sealed class ColdPostings
         }
 
         return found;
+    }
+
+    private static IEnumerable<string> TokensOfPhrases(TextQuery query) =>
+        query.Phrases.SelectMany(phrase => phrase.Tokens, (_, token) => token.Token).Distinct();
+
+    private bool UsesPositions(TextQuery query) => query.HasOrder && HasPositions;
+
+    /// <summary>Decodes the positions of the query's tokens into one block for the whole segment.</summary>
+    private BitSet MatchPhrases(TextQuery query, CancellationToken ct)
+    {
+        uint[] rowStarts = new uint[Rows + 1];
+        foreach ((int row, int length) in ReadLengths().Index()) rowStarts[row + 1] = rowStarts[row] + (uint)Math.Max(0, length);
+        Require(rowStarts[^1] == TotalLength && TotalLength < PositionBlock.LengthMax, $"{TotalLength} positions", rowStarts[^1]);
+
+        // The lists are counted first, so that the decoded positions need no spare capacity.
+        string[] tokens = [.. TokensOfPhrases(query)];
+        int[] starts = new int[tokens.Length + 1];
+        for (int term = 0; term < tokens.Length; term++) starts[term + 1] = starts[term] + PositionsOf(term).Count();
+        uint[] positions = new uint[starts[^1]];
+        for (int term = 0, next = 0; term < tokens.Length; term++)
+        {
+            foreach ((int position, _) in PositionsOf(term)) positions[next++] = (uint)position;
+        }
+
+        Dictionary<string, uint> terms = tokens.Index().ToDictionary(token => token.Item, token => (uint)token.Index);
+        var block = new PositionBlock(0, rowStarts, terms.Values.Order().ToArray(), starts, positions);
+        var found = new BitSet(Rows);
+        PhraseSearch.Run(query, token => terms[token], [block], found, ct);
+        return found;
+
+        Enumerator PositionsOf(int term)
+        {
+            ct.ThrowIfCancellationRequested();
+            return Find(ColdTerm.PositionsOf(tokens[term]), (int)TotalLength);
+        }
     }
 
     private int StartOf(int page) => page == 0 ? HeaderBytes + (PageEntryBytes * _pages.Length) : _pages[page - 1].End;
@@ -152,11 +205,19 @@ internal sealed class ColdPostings
 
         public readonly Enumerator GetEnumerator() => this;
 
+        /// <summary>Counts the varints, which are the postings if all frequencies are 1.</summary>
+        public readonly int Count()
+        {
+            int count = 0;
+            foreach (byte part in _rest) count += ~part >> 7 & 1;
+            return count;
+        }
+
         public bool MoveNext()
         {
             if (_rest.IsEmpty) return false;
             int code = ReadNumber(ref _rest), row = Current.Row + (code >> 1);
-            if ((uint)row >= rows) throw Invalid("a row of the segment", row);
+            if ((uint)row >= rows) throw Invalid($"a posting below {rows}", row);
             Current = (row, (code & 1) == 0 ? 1 : ReadNumber(ref _rest));
             return true;
         }

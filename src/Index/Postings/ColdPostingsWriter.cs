@@ -16,6 +16,8 @@ internal sealed class ColdPostingsWriter
 
     private const int PageBytes = 8192, TermsPerJob = 4096;
 
+    private const uint PositionsFlag = 1u << 31;
+
     private readonly Column _column;
     private readonly TextPostings? _text;
     private readonly ImmutableArray<PackedPostings> _blocks;
@@ -23,7 +25,10 @@ internal sealed class ColdPostingsWriter
     private readonly List<(uint FirstHash, int Start)> _pages = [(0, 0)];
     private readonly uint[] _decoded;
 
-    /// <summary>Ascending. The upper half is a term's hash, and the lower half is its position in the token dictionary, if any.</summary>
+    /// <summary>
+    /// Ascending. The upper half is a term's hash, and the lower half is its index in the token dictionary, if any, plus
+    /// <see cref="PositionsFlag"/> for the list of its positions.
+    /// </summary>
     private readonly ulong[] _terms;
 
     private int _documents;
@@ -36,7 +41,7 @@ internal sealed class ColdPostingsWriter
         _decoded = new uint[PackedPostings.RangeRows * _blocks.Max(b => b.Ranges)];
         _terms = _text is null
             ? [.. _blocks.SelectMany(b => b.Terms.ToArray()).Distinct().Select(hash => (ulong)hash << 32)]
-            : [.. Enumerable.Range(0, _text.Tokens).Select(i => ((ulong)ColdTerm.Of(_text.TokenAt(i).Token).Hash << 32) | (uint)i)];
+            : [.. Enumerable.Range(0, _text.Tokens).SelectMany(TermsOfToken)];
         Array.Sort(_terms);
         WriteLengths();
     }
@@ -51,17 +56,37 @@ internal sealed class ColdPostingsWriter
         return await pool.RunAsync(() => writer.Seal(columnChecksum), ct);
     }
 
+    private IEnumerable<ulong> TermsOfToken(int index)
+    {
+        string token = _text!.TokenAt(index).Token;
+        yield return ((ulong)ColdTerm.Of(token).Hash << 32) | (uint)index;
+        if (_text.Positions is not null) yield return ((ulong)ColdTerm.PositionsOf(token).Hash << 32) | (uint)index | PositionsFlag;
+    }
+
     private void WriteLengths()
     {
+        if (_text?.Positions is { } positions)
+        {
+            foreach (PositionBlock block in positions)
+            {
+                ReadOnlySpan<int> starts = block.RowStarts;
+                for (int row = 0; row + 1 < starts.Length; row++) WriteLength(block.FirstRow + row, starts[row + 1] - starts[row]);
+            }
+
+            if (_totalLength >= PositionBlock.LengthMax) throw new NotSupportedException($"field {_column.Field}: too many positions");
+            return;
+        }
+
         foreach (PackedPostings block in _blocks)
         {
-            for (int row = 0; row < block.Rows; row++)
-            {
-                int length = _column.IsNull(block.FirstRow + row) ? -1 : (int)block.Lengths[row];
-                WriteNumber(_body, length + 1);
-                if (length >= 0) (_documents, _totalLength) = (_documents + 1, _totalLength + length);
-            }
+            for (int row = 0; row < block.Rows; row++) WriteLength(block.FirstRow + row, (int)block.Lengths[row]);
         }
+    }
+
+    private void WriteLength(int row, int length)
+    {
+        WriteNumber(_body, _column.IsNull(row) ? 0 : length + 1);
+        if (!_column.IsNull(row)) (_documents, _totalLength) = (_documents + 1, _totalLength + length);
     }
 
     private int WriteTerms(int next)
@@ -69,8 +94,9 @@ internal sealed class ColdPostingsWriter
         for (int end = Math.Min(_terms.Length, next + TermsPerJob); next < end; next++)
         {
             uint hash = (uint)(_terms[next] >> 32);
-            (string token, uint term) = _text?.TokenAt((int)(uint)_terms[next]) ?? ("", hash);
-            EncodeList(term);
+            (string token, uint term) = _text?.TokenAt((int)((uint)_terms[next] & ~PositionsFlag)) ?? ("", hash);
+            if ((_terms[next] & PositionsFlag) == 0) EncodeList(term);
+            else EncodePositions(term);
 
             // A long list starts a page, so that a rare term is not fetched with it. Tokens that share a hash must share a page.
             bool isFull = _body.WrittenCount - _pages[^1].Start + _list.WrittenCount > PageBytes;
@@ -105,13 +131,32 @@ internal sealed class ColdPostingsWriter
         }
     }
 
+    /// <summary>Positions count through the whole segment, and are encoded like rows.</summary>
+    private void EncodePositions(uint term)
+    {
+        _list.ResetWrittenCount();
+        (int blockStart, int previous) = (0, 0);
+        foreach (PositionBlock block in _text!.Positions!)
+        {
+            (int start, int end) = block.Find(term);
+            foreach (int position in block.Positions[start..end])
+            {
+                WriteNumber(_list, (blockStart + position - previous) << 1);
+                previous = blockStart + position;
+            }
+
+            blockStart += block.RowStarts[^1];
+        }
+    }
+
     private (ReadOnlyMemory<byte> File, int HeadBytes) Seal(uint columnChecksum)
     {
         int headBytes = HeaderBytes + (PageEntryBytes * _pages.Count);
         byte[] bytes = new byte[headBytes + _body.WrittenCount + sizeof(uint)];
         Span<byte> file = bytes;
         Magic.CopyTo(file);
-        var header = new Header(ColdPostings.Version, 0, _column.Count, columnChecksum, _documents, _pages.Count, _totalLength);
+        int version = _text?.Positions is null ? ColdPostings.Version : VersionWithPositions;
+        var header = new Header(version, 0, _column.Count, columnChecksum, _documents, _pages.Count, _totalLength);
         MemoryMarshal.Write(file[Magic.Length..], header);
         for (int i = 0; i < _pages.Count; i++)
         {

@@ -95,13 +95,4 @@ public sealed class PostingBlock
             }
         }
     }
-
-    internal void AddTo(PostingBlockBuilder builder, int rowOffset)
-    {
-        for (int term = 0; term < _terms.Length; term++)
-        {
-            foreach (uint posting in _postings.AsSpan(_starts[term].._starts[term + 1]))
-                builder.Add(_terms[term], RowOf(posting) + rowOffset, (ushort)posting);
-        }
-    }
 }

@@ -3,8 +3,8 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Postings;
 
-/// <summary>Builds a posting block from rows or smaller blocks. Single-use and not thread-safe.</summary>
-public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposable
+/// <summary>Builds a posting block from rows. Single-use and not thread-safe.</summary>
+public sealed class PostingBlockBuilder(int firstRow) : IDisposable
 {
     /// <summary>Limits the postings in a block, because sorting needs 16 bytes per posting.</summary>
     public const int PostingsMax = 1 << 21;
@@ -15,7 +15,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
     // Each entry packs a term (32 bits), a row (16 bits) and a weight (16 bits). The entries of each term are in row order.
     // They are in native memory, because the shared array pool would keep tens of megabytes for each thread.
     private NativeChunk<ulong> _entries = new(1024);
-    private float[] _sums = hasSums ? new float[256] : [];
+    private float[] _sums = new float[256];
     private int _count;
 
     public int Rows { get; private set; }
@@ -34,28 +34,8 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
             if (term.Value > 0) Add(term.Index, Rows, PostingBlock.RoundUp(term.Value));
         }
 
-        if (hasSums)
-        {
-            if (Rows == _sums.Length) Array.Resize(ref _sums, 2 * Rows);
-            _sums[Rows] = (float)sum;
-        }
-
-        Rows++;
-    }
-
-    /// <summary>Appends a block that starts at the next row.</summary>
-    public void Add(PostingBlock block)
-    {
-        ArgumentOutOfRangeException.ThrowIfNotEqual(block.FirstRow, firstRow + Rows);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(block.Rows, PostingBlock.RowsMax - Rows);
-        block.AddTo(this, Rows);
-        if (hasSums)
-        {
-            Array.Resize(ref _sums, Rows + block.Rows);
-            block.Sums.AsSpan().CopyTo(_sums.AsSpan(Rows));
-        }
-
-        Rows += block.Rows;
+        if (Rows == _sums.Length) Array.Resize(ref _sums, 2 * Rows);
+        _sums[Rows++] = (float)sum;
     }
 
     public PostingBlock Build()
@@ -79,12 +59,12 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
         }
 
         starts[terms] = _count;
-        return new PostingBlock(firstRow, Rows, termIds, starts, postings, maxWeights, hasSums ? _sums.AsSpan(0, Rows).ToArray() : null);
+        return new PostingBlock(firstRow, Rows, termIds, starts, postings, maxWeights, _sums.AsSpan(0, Rows).ToArray());
     }
 
     public void Dispose() => _entries.Dispose();
 
-    internal void Add(uint term, int row, ushort weight)
+    private void Add(uint term, int row, ushort weight)
     {
         if (_count == _entries.Length)
         {

@@ -22,7 +22,7 @@ public static class PostingFile
         for (int first = 0; first < vectors.Length; first = blocks[^1].End)
             blocks.Add(await pool.RunAsync(() => BuildBlock(vectors.Span, first), ct));
 
-        return Encode([], blocks);
+        return Encode(prefixBytes: 0, blocks);
     }
 
     /// <summary>Validates the content and returns its blocks, which reference the content without copying it.</summary>
@@ -51,16 +51,15 @@ public static class PostingFile
     }
 
     /// <summary>
-    /// Serializes the blocks into a new array that starts with <paramref name="prefix"/>. A format that embeds a posting file passes its
-    /// own data as the prefix, which avoids copying the postings again.
+    /// Serializes the blocks into a new array, after a gap. A format that embeds a posting file writes its own data into the gap, which
+    /// avoids copying the postings again.
     /// </summary>
-    internal static byte[] Encode(ReadOnlySpan<byte> prefix, List<PackedPostings> blocks)
+    internal static byte[] Encode(int prefixBytes, List<PackedPostings> blocks)
     {
-        int offset = prefix.Length + HeaderBytes;
+        int offset = checked(prefixBytes + HeaderBytes);
         byte[] file = new byte[checked(offset + blocks.Sum(b => b.Bytes.Length))];
-        prefix.CopyTo(file);
-        Magic.CopyTo(file.AsSpan(prefix.Length));
-        MemoryMarshal.AsBytes<int>([FormatVersion, blocks.Sum(b => b.Rows)]).CopyTo(file.AsSpan(prefix.Length + Magic.Length));
+        Magic.CopyTo(file.AsSpan(prefixBytes));
+        MemoryMarshal.AsBytes<int>([FormatVersion, blocks.Sum(b => b.Rows)]).CopyTo(file.AsSpan(prefixBytes + Magic.Length));
         foreach (PackedPostings block in blocks)
         {
             block.Bytes.CopyTo(file.AsMemory(offset));
@@ -79,7 +78,7 @@ public static class PostingFile
 
     private static PackedPostings BuildBlock(ReadOnlySpan<ReadOnlyMemory<byte>> vectors, int first)
     {
-        using var builder = new PostingBlockBuilder(first, hasSums: true);
+        using var builder = new PostingBlockBuilder(first);
         for (int row = first; row < vectors.Length && !builder.IsFull; row++) builder.Add(SparseVector.Elements(vectors[row].Span));
         return PackedPostings.Of(builder.Build());
     }

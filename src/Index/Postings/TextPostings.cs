@@ -8,13 +8,13 @@ using static MiniMilvus.Index.Postings.PostingFile;
 namespace MiniMilvus.Index.Postings;
 
 /// <summary>
-/// The stored index behind text_match and phrase_match: a sorted token dictionary followed by a <see cref="PostingFile"/>
+/// The stored index behind text_match and phrase_match: a sorted token dictionary, the positions, and a <see cref="PostingFile"/>
 /// (docs/formats/text-postings.md). It stores tokens, not hashes, so it has no false matches. Immutable, and searched in place.
 /// </summary>
 public sealed class TextPostings
 {
-    public const int FormatVersion = 1;
-    internal const int HeaderBytes = 16;
+    public const int FormatVersion = 2;
+    internal const int VersionWithoutPositions = 1, HeaderBytes = 16;
 
     private readonly ReadOnlyMemory<byte> _entries;
     private readonly ReadOnlyMemory<byte> _characters;
@@ -24,6 +24,9 @@ public sealed class TextPostings
         (_entries, _characters, Blocks, _rows) = (entries, characters, blocks, rows);
 
     public ImmutableArray<PackedPostings> Blocks { get; }
+
+    /// <summary>Null if the file has none.</summary>
+    internal List<PositionBlock>? Positions { get; private init; }
 
     internal int Tokens => _entries.Length / Entry.Bytes;
 
@@ -42,7 +45,7 @@ public sealed class TextPostings
         Require(content.Length >= HeaderBytes && content.Span.StartsWith(Magic), "magic MMTEXTS1", $"{content.Length} bytes without it");
         ReadOnlySpan<int> header = MemoryMarshal.Cast<byte, int>(content.Span[Magic.Length..HeaderBytes]);
         (int version, int tokens, int tokensMax) = (header[0], header[1], (content.Length - HeaderBytes) / Entry.Bytes);
-        Require(version == FormatVersion, $"version {FormatVersion}", version);
+        Require(version is VersionWithoutPositions or FormatVersion, $"version 1 or {FormatVersion}", version);
         Require(tokens >= 0 && tokens <= tokensMax, $"0 to {tokensMax} tokens", tokens);
 
         ReadOnlyMemory<byte> entries = content.Slice(HeaderBytes, Entry.Bytes * tokens), rest = content[(HeaderBytes + entries.Length)..];
@@ -56,15 +59,23 @@ public sealed class TextPostings
 
         long size = PaddedBytes(end);
         Require(size <= rest.Length, $"{size} bytes of tokens", rest.Length);
-        ImmutableArray<PackedPostings> blocks = PostingFile.Open(rest[(int)size..], rows, verifier);
-        return new TextPostings(entries, rest[..(int)size], blocks, rows) { Verifier = verifier };
+        ReadOnlyMemory<byte> characters = rest[..(int)size];
+        rest = rest[(int)size..];
+        List<PositionBlock>? positions = version == VersionWithoutPositions ? null : OpenPositions(ref rest, rows, verifier);
+        ImmutableArray<PackedPostings> blocks = PostingFile.Open(rest, rows, verifier);
+        return new TextPostings(entries, characters, blocks, rows) { Verifier = verifier, Positions = positions };
     }
 
-    /// <summary>
-    /// Returns the rows that contain the required number of the query's tokens. For a phrase, the caller must still check the token order.
-    /// </summary>
-    public BitSet Find(TextQuery query)
+    /// <summary>Returns the matching rows. For a phrase in a file without positions, the caller must still check the token order.</summary>
+    public BitSet Find(TextQuery query, CancellationToken ct = default)
     {
+        if (query.HasOrder && Positions is not null)
+        {
+            var rows = new BitSet(_rows);
+            PhraseSearch.Run(query, FindTermId, Positions, rows, ct);
+            return rows;
+        }
+
         var terms = new List<(uint Term, int Count)>();
         foreach ((string token, int count) in query.Tokens)
         {
@@ -85,6 +96,21 @@ public sealed class TextPostings
         ReadOnlySpan<Entry> entries = MemoryMarshal.Cast<byte, Entry>(_entries.Span);
         int start = position == 0 ? 0 : entries[position - 1].End;
         return (new string(MemoryMarshal.Cast<byte, char>(_characters.Span)[start..entries[position].End]), entries[position].Term);
+    }
+
+    private static List<PositionBlock> OpenPositions(ref ReadOnlyMemory<byte> rest, int rows, BlockVerifier? verifier)
+    {
+        var blocks = new List<PositionBlock>();
+        int end = 0;
+        while (end < rows)
+        {
+            blocks.Add(PositionBlock.Open(end, rest, verifier));
+            rest = rest[blocks[^1].Bytes..];
+            end = blocks[^1].End;
+        }
+
+        Require(end == rows, $"positions of {rows} rows", end);
+        return blocks;
     }
 
     private uint? FindTermId(string token)

@@ -12,34 +12,57 @@ public static class TextPostingsWriter
     /// <summary>The number of rows tokenized per compute pool job, chosen so that a job takes only tens of milliseconds.</summary>
     private const int RowsPerJob = 4_096;
 
-    public static async Task<ReadOnlyMemory<byte>> BuildAsync(
-        StringColumn texts, TextAnalyzer analyzer, IComputePool pool, CancellationToken ct)
+    /// <summary>A file is one array. Positions are left out of the rare file that would be too large with them.</summary>
+    private const long BlockBytesMax = 7L << 28;
+
+    public static Task<ReadOnlyMemory<byte>> BuildAsync(
+        StringColumn texts, TextAnalyzer analyzer, IComputePool pool, CancellationToken ct) =>
+        BuildAsync(texts, analyzer, BlockBytesMax, pool, ct);
+
+    internal static async Task<ReadOnlyMemory<byte>> BuildAsync(
+        StringColumn texts, TextAnalyzer analyzer, long blockBytesMax, IComputePool pool, CancellationToken ct)
     {
         var tokens = new TokenNumbers();
-        var terms = new TextTerms(analyzer, tokens);
-        var blocks = new List<PackedPostings>();
+        var postings = new List<PackedPostings>();
+        List<PositionBlock>? positions = [];
+        long bytes = 0;
         for (int row = 0; row < texts.Count;)
         {
-            using var builder = new PostingBlockBuilder(row, hasSums: false);
+            if (tokens.IsFull) throw new NotSupportedException($"field {texts.Field}: the token dictionary is full at row {row}");
+            using var builder = new TextBlockBuilder(row, analyzer);
             while (row < texts.Count && !builder.IsFull) row = await pool.RunAsync(() => AddRows(builder, row), ct);
-            blocks.Add(await pool.RunAsync(() => PackedPostings.Of(builder.Build()), ct));
+            TextBlock block = await pool.RunAsync(() => builder.Build(tokens), ct);
+            postings.Add(await pool.RunAsync(() => PackedPostings.Of(block.Postings), ct));
+            positions?.Add(block.Positions);
+            bytes += postings[^1].Bytes.Length + block.Positions.Bytes;
+            if (bytes > blockBytesMax) positions = null;
         }
 
-        return await pool.RunAsync(() => PostingFile.Encode(EncodeDictionary(tokens), blocks), ct);
+        return await pool.RunAsync(() => Encode(tokens, positions, postings), ct);
 
-        int AddRows(PostingBlockBuilder builder, int row)
+        int AddRows(TextBlockBuilder builder, int row)
         {
-            for (int end = Math.Min(texts.Count, row + RowsPerJob); row < end && !builder.IsFull; row++)
-            {
-                if (tokens.IsFull) throw new NotSupportedException($"field {texts.Field}: the token dictionary is full at row {row}");
-                builder.Add(terms.Of(texts, row));
-            }
-
+            for (int end = Math.Min(texts.Count, row + RowsPerJob); row < end && !builder.IsFull; row++) builder.Add(texts, row);
             return row;
         }
     }
 
-    private static byte[] EncodeDictionary(TokenNumbers tokens)
+    private static byte[] Encode(TokenNumbers tokens, List<PositionBlock>? positions, List<PackedPostings> postings)
+    {
+        byte[] dictionary = EncodeDictionary(tokens, positions is null ? VersionWithoutPositions : FormatVersion);
+        byte[] file = PostingFile.Encode(checked(dictionary.Length + (positions?.Sum(block => block.Bytes) ?? 0)), postings);
+        dictionary.CopyTo(file, 0);
+        int offset = dictionary.Length;
+        foreach (PositionBlock block in positions ?? [])
+        {
+            block.WriteTo(file.AsSpan(offset));
+            offset += block.Bytes;
+        }
+
+        return file;
+    }
+
+    private static byte[] EncodeDictionary(TokenNumbers tokens, int version)
     {
         int[] sorted = [.. Enumerable.Range(0, tokens.Count)];
         Array.Sort(sorted, (a, b) => tokens.TokenAt(a).SequenceCompareTo(tokens.TokenAt(b)));
@@ -47,7 +70,7 @@ public static class TextPostingsWriter
         int charactersOffset = checked(HeaderBytes + (Entry.Bytes * sorted.Length));
         byte[] bytes = new byte[charactersOffset + PaddedBytes(sorted.Sum(term => tokens.TokenAt(term).Length))];
         Magic.CopyTo(bytes);
-        MemoryMarshal.AsBytes<int>([FormatVersion, sorted.Length]).CopyTo(bytes.AsSpan(Magic.Length));
+        MemoryMarshal.AsBytes<int>([version, sorted.Length]).CopyTo(bytes.AsSpan(Magic.Length));
         Span<Entry> entries = MemoryMarshal.Cast<byte, Entry>(bytes.AsSpan(HeaderBytes..charactersOffset));
         Span<char> characters = MemoryMarshal.Cast<byte, char>(bytes.AsSpan(charactersOffset));
         for (int i = 0, end = 0; i < sorted.Length; i++)

@@ -15,7 +15,7 @@ internal sealed class ColdPostingsFile(ColdRead read, ColdPart part, SegmentInde
 
     /// <returns>Null if the column must be scanned.</returns>
     public static ColdPostingsFile? Find(ColdRead read, ColdPart part, long? indexId) => read.Services.Options.SearchPath != SearchPath.Scan
-        && part.Stored.Record.Indexes.FirstOrDefault(i => i.IndexId == indexId && i.ColdHeadBytes > 0) is { } file
+        && part.Stored.Record.Indexes.FirstOrDefault(i => part.Stored.Record.IndexServedBy(i) == indexId && i.ColdHeadBytes > 0) is { } file
             ? new ColdPostingsFile(read, part, file)
             : null;
 
@@ -29,7 +29,9 @@ internal sealed class ColdPostingsFile(ColdRead read, ColdPart part, SegmentInde
         var head = await objects.GetRangeAsync(path, 0, file.ColdHeadBytes, ct);
         var postings = new ColdPostings(head.Span, reader.Manifest.Rows, reader.Indexed(file.Field).Checksum);
         var ranges = plan(postings);
-        using var reservation = await quota.ReserveAsync(ranges.Sum(r => r.Bytes) + ((long)ScratchBytesPerRow * postings.Rows), ct);
+        var pageBytes = ranges.Sum(r => (long)r.Bytes);
+        var positionBytes = postings.HasPositions ? sizeof(int) * pageBytes : 0; // A position may be stored in a single byte.
+        using var reservation = await quota.ReserveAsync(pageBytes + positionBytes + ((long)ScratchBytesPerRow * postings.Rows), ct);
         var fetched = await Task.WhenAll(ranges.Select(r => objects.GetRangeAsync(path, r.Offset, r.Bytes, ct).AsTask()));
         foreach (var (range, bytes) in ranges.Zip(fetched))
         {

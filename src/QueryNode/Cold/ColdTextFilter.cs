@@ -16,7 +16,7 @@ namespace MiniMilvus.QueryNode.Cold;
 
 /// <summary>
 /// Evaluates the text conditions of a filter on the postings of a cold segment, and replaces each with its rows. The text column is then
-/// needed only to check the token order of a phrase.
+/// needed only to check the token order of a phrase, if the postings have no positions.
 /// </summary>
 internal sealed class ColdTextFilter
 {
@@ -47,13 +47,13 @@ internal sealed class ColdTextFilter
         ColdPart part, SegmentReader reader, CancellationToken ct)
     {
         var known = new Dictionary<TextFilter, KnownRowsFilter>(ReferenceEqualityComparer.Instance);
+        var lackingPositions = new HashSet<FieldId>();
         foreach (var conditions in _queries.Keys.GroupBy(text => text.Operand.Field.Id))
         {
             if (ColdPostingsFile.Find(_read, part, MatchIndexes.IdOf(conditions.Key)) is { } file)
             {
                 // The caller may hold the other two quotas.
-                var terms = conditions.SelectMany(text => _queries[text].Tokens, (_, t) => ColdTerm.Of(t.Token));
-                await file.TryReadAsync(reader, p => p.Plan(terms, withLengths: p.Documents < p.Rows), _read.Files.Columns,
+                await file.TryReadAsync(reader, p => p.Plan([.. conditions.Select(text => _queries[text])]), _read.Files.Columns,
                     p => _read.Services.Pool.RunAsync(() => Evaluate(p, conditions), ct), ct);
             }
         }
@@ -69,13 +69,19 @@ internal sealed class ColdTextFilter
             ? (_filter with { Predicate = await _read.Services.Pool.RunAsync(() => ColumnPredicate.Compile(bound), ct) }, fields)
             : null;
 
-        bool NeedsText(TextFilter text) => !known.TryGetValue(text, out var rows) || (_queries[text].HasOrder && MayMatch(rows));
+        bool NeedsText(TextFilter text) => !known.TryGetValue(text, out var rows)
+            || (_queries[text].HasOrder && lackingPositions.Contains(text.Operand.Field.Id) && MayMatch(rows));
 
         bool Evaluate(ColdPostings postings, IEnumerable<TextFilter> conditions)
         {
             var nulls = postings.Documents < postings.Rows ? NullsOf(postings) : null;
             foreach (var text in conditions)
             {
+                if (!postings.HasPositions)
+                {
+                    lackingPositions.Add(text.Operand.Field.Id);
+                }
+
                 var (query, matches) = (_queries[text], postings.Match(_queries[text], ct));
                 known[text] = nulls is not null && DefaultOf(text.Operand.Field) is { } value
                     ? new KnownRowsFilter(query.IsMatch(value) ? matches.Or(nulls) : matches, null)

@@ -85,7 +85,7 @@ internal sealed class SegmentLoader(
         var missing =
             from file in record.Indexes
             where segment.HasField(file.Field) && !segment.HasIndex(file.Field, file.IndexId) && !damage.IsReported(file.Path)
-            join index in collection.AllIndexes() on file.IndexId equals index.Id
+            join index in collection.AllIndexes() on record.IndexServedBy(file) equals index.Id
             join field in collection.Schema.Fields on file.Field equals field.Id
             let format = IndexFormat.Of(field, index)
             where format is not null && (field.IsVector || options.SearchPath != SearchPath.Scan)

@@ -9,19 +9,28 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Postings;
 
 /// <summary>
-/// The in-memory index of a text field's tokens. It serves text_match and phrase_match until the segment's <see cref="TextPostings"/> are
-/// loaded.
+/// The in-memory index of a text field's tokens and their positions. It serves text_match and phrase_match until the segment's
+/// <see cref="TextPostings"/> are loaded.
 /// </summary>
 internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
-    : FieldIndex(indexedField, rowsPerStep: 4_096, PostingBlockBuilder.PostingsMax)
+    : FieldIndex(indexedField, rowsPerStep: 4_096, TextBlock.EntriesMax)
 {
     public override long Bytes => base.Bytes + (TokensOf(Blocks)?.Bytes ?? 0);
 
-    /// <summary>The indexed rows that contain at least the query's minimum number of tokens.</summary>
-    public BitSet FindWords(TextQuery query)
+    /// <summary>Lower than for other indexes, because a filter must analyze every unindexed text.</summary>
+    protected override int UnindexedRowsMax => 128;
+
+    /// <summary>The indexed rows that match the query.</summary>
+    public BitSet FindWords(TextQuery query, CancellationToken ct)
     {
         var blocks = Blocks;
         var found = new BitSet(EndOf(blocks));
+        if (query.HasOrder)
+        {
+            PhraseSearch.Run(query, token => TokensOf(blocks)?.Find(token), TextsOf(blocks).Select(block => block.Positions), found, ct);
+            return found;
+        }
+
         var tokens = new List<(uint Token, int Count)>();
         foreach (var (token, count) in query.Tokens)
         {
@@ -33,7 +42,7 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
 
         if (tokens.Sum(t => (long)t.Count) >= query.Minimum)
         {
-            foreach (var block in blocks.Cast<TextBlock>())
+            foreach (var block in TextsOf(blocks))
             {
                 block.Postings.Match(CollectionsMarshal.AsSpan(tokens), query.Minimum, found);
             }
@@ -47,31 +56,29 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
     protected override Block Build(Block[] before, IEnumerable<Cell> rows)
     {
         var tokens = TokensOf(before) ?? new TokenNumbers();
-        var terms = new TextTerms(analyzer, tokens);
-        using var builder = new PostingBlockBuilder(EndOf(before), hasSums: false);
+        using var builder = new TextBlockBuilder(EndOf(before), analyzer);
         foreach (var (column, row) in rows.TakeWhile(_ => !builder.IsFull))
         {
-            builder.Add(column is StringColumn texts ? terms.Of(texts, row) : []);
-            if (tokens.IsFull)
-            {
-                Abandon();
-                break;
-            }
+            builder.Add(column as StringColumn, row);
         }
 
-        return new TextBlock(builder.Build(), tokens);
+        var block = new IndexedTexts(builder.Build(tokens), tokens);
+        if (tokens.IsFull)
+        {
+            Abandon();
+        }
+
+        return block;
     }
 
-    protected override Block Merge(Block[] blocks, IEnumerable<Cell> rows)
-    {
-        using var builder = new PostingBlockBuilder(blocks[0].FirstRow, hasSums: false);
-        Array.ForEach(blocks, b => builder.Add(((TextBlock)b).Postings));
-        return new TextBlock(builder.Build(), TokensOf(blocks)!);
-    }
+    protected override Block Merge(Block[] blocks, IEnumerable<Cell> rows) =>
+        new IndexedTexts(TextBlock.Merge([.. TextsOf(blocks)]), TokensOf(blocks)!);
 
-    private static TokenNumbers? TokensOf(Block[] blocks) => blocks is [TextBlock first, ..] ? first.Tokens : null;
+    private static IEnumerable<TextBlock> TextsOf(Block[] blocks) => blocks.Select(block => ((IndexedTexts)block).Texts);
+
+    private static TokenNumbers? TokensOf(Block[] blocks) => blocks is [IndexedTexts first, ..] ? first.Tokens : null;
 
     /// <param name="Tokens">Shared by all blocks, and freed with them.</param>
-    private sealed record TextBlock(PostingBlock Postings, TokenNumbers Tokens)
-        : Block(Postings.FirstRow, Postings.Rows, Postings.Count, Postings.Bytes);
+    private sealed record IndexedTexts(TextBlock Texts, TokenNumbers Tokens)
+        : Block(Texts.Postings.FirstRow, Texts.Postings.Rows, Texts.Entries, Texts.Bytes);
 }

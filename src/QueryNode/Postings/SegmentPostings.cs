@@ -5,8 +5,6 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Texts;
-using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Values;
 using MiniMilvus.QueryNode.Segments;
 
@@ -47,9 +45,6 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
 
     public FieldValues? Find(IndexedValue key) =>
         Array.Find(Volatile.Read(ref _fields), f => f is FieldValues values && values.Index.Key.Equals(key)) as FieldValues;
-
-    /// <summary>Looks up a text query in a field's token index. Implements <see cref="Index.Filters.FindWords"/>.</summary>
-    public BitSet? FindWords(FieldId field, TextQuery query) => (Find(field) as FieldPostings)?.FindWords(query);
 
     public bool HasWork(Segment segment) => Fields.Any(f => f.HasWork(segment));
 

@@ -37,7 +37,7 @@ internal sealed class SparsePostings(FieldId indexedField)
 
     private static SparseBlock Pack(int first, IEnumerable<Cell> rows)
     {
-        using var builder = new PostingBlockBuilder(first, hasSums: true);
+        using var builder = new PostingBlockBuilder(first);
         foreach (var (column, row) in rows.TakeWhile(_ => !builder.IsFull))
         {
             builder.Add(column is BytesColumn vectors ? SparseVector.Elements(vectors.At(row).Span) : []);

@@ -108,7 +108,26 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
     public virtual TextPostings? StoredText(FieldId field) => null;
 
     /// <summary>Looks up a text query (<see cref="Index.Filters.FindWords"/>). The caller holds a reference to the segment.</summary>
-    public BitSet? FindWords(FieldId field, TextQuery query) => StoredText(field)?.Find(query) ?? Postings.FindWords(field, query);
+    public BitSet? FindWords(FieldId field, TextQuery query, CancellationToken ct)
+    {
+        if (StoredText(field) is not { } stored)
+        {
+            return (Postings.Find(field) as FieldPostings)?.FindWords(query, ct);
+        }
+
+        var found = stored.Find(query, ct);
+        if (query.HasOrder && stored.Positions is null)
+        {
+            foreach (var row in found)
+            {
+                ct.ThrowIfCancellationRequested();
+                var run = RunOf(row);
+                found.Set(row, run.Find(field) is StringColumn texts && query.IsMatch(texts.At(row - run.FirstRow)));
+            }
+        }
+
+        return found;
+    }
 
     public ValueBlock[] BlocksOf(IndexedValue key) => Postings.Find(key)?.ValueBlocks ?? [];
 

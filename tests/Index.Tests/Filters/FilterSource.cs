@@ -49,7 +49,7 @@ internal sealed class FilterSource(ImmutableArray<Column> columns, int blockRows
         ? new FoundRows(last.End, [.. blocks.Select(block => (block.FirstRow, block.Find(range)))])
         : null;
 
-    public BitSet? FindWords(FieldId field, TextQuery query) => null;
+    public BitSet? FindWords(FieldId field, TextQuery query, CancellationToken ct) => null;
 
     private ValueBlock Merged(IndexedValue key, int[] rows)
     {

@@ -33,10 +33,10 @@ public sealed class ColdTextTests
     private static readonly TextAnalyzer s_analyzer = TextAnalyzer.Of(s_text);
 
     [Theory]
-    [InlineData(null), InlineData("\"w2 w3\"")]
-    public async Task Postings_give_the_results_of_a_scan_without_reading_the_columns(string? defaultText)
+    [InlineData(null, true), InlineData("\"w2 w3\"", true), InlineData(null, false), InlineData("\"w2 w3\"", false)]
+    public async Task Postings_give_the_results_of_a_scan_without_reading_the_columns(string? defaultText, bool hasPositions)
     {
-        await using var world = await FilledAsync(defaultText);
+        await using var world = await FilledAsync(defaultText, hasPositions);
         await using var lazy = await LazyNode.StartAsync(world, LazyNode.AlwaysCold);
         await using var scan = await LazyNode.StartAsync(world, s_scan);
         await CompareAsync(50, "");
@@ -52,10 +52,14 @@ public sealed class ColdTextTests
             await CompareAsync(60, filter);
         }
 
-        Assert.DoesNotContain(lazy.Bucket.Reads, r => Path.GetFileName(r.Key).Split('-')[0] is "105" or "106");
+        Assert.False(HasReadColumns());
         await CompareAsync(60, """phrase_match(t, "w2 w3")""");
         await CompareAsync(60, """not phrase_match(t, "w3 w2")""");
+        await CompareAsync(60, """phrase_match(t, "w1 w2 w1", 3) or text_match(t, "w77")""");
+        Assert.Equal(!hasPositions, HasReadColumns());
         await CompareAsync(60, """text_match(t, "w9") and t like "w1%" """);
+
+        bool HasReadColumns() => lazy.Bucket.Reads.Any(r => Path.GetFileName(r.Key).Split('-')[0] is "105" or "106");
 
         async Task CompareAsync(ulong at, string filter)
         {
@@ -114,7 +118,7 @@ public sealed class ColdTextTests
             ByteQueries = [.. queries.Select(q => TokenCounts.Of(s_analyzer, q))],
         }, lazy.Node);
 
-    private static async Task<World> FilledAsync(string? defaultText = null)
+    private static async Task<World> FilledAsync(string? defaultText = null, bool hasPositions = true)
     {
         var (world, random) = (await World.StartAsync(run: false), new Random(1));
         await world.PutAsync(world.Record with
@@ -132,8 +136,9 @@ public sealed class ColdTextTests
             world.Insert((ulong)(10 + segment), new RowBatch(World.Id, [.. others, texts, terms]), segment: segment);
             var record = await world.WriteFilesAsync(segment);
             record = await IndexAsync(record, 10, terms, await PostingFile.BuildAsync(terms.Values, world.Pool, default));
-            record = await IndexAsync(
-                record, MatchIndexes.IdOf(s_text.Id), texts, await TextPostingsWriter.BuildAsync(texts, s_analyzer, world.Pool, default));
+            var (id, bytesMax) = hasPositions ? (MatchIndexes.IdOf(s_text.Id), int.MaxValue) : (1_000_000_000_000_000 + s_text.Id.Value, 0);
+            var content = await TextPostingsWriter.BuildAsync(texts, s_analyzer, bytesMax, world.Pool, default);
+            record = await IndexAsync(record, id, texts, content);
             await world.PutAsync(CatalogKeys.Segment(World.Collection, record.Id), CatalogCodec.Encode(record));
         }
 

@@ -25,6 +25,7 @@ internal static class Cases
         [ByKey] = r => r.Key is 40 or 84 or 120 or 122 or 130 or 132 or 161 or 170 or 180 or 208 or 251,
         ["color == \"red\" or age is null"] = r => r.Color == "red" || r.Age is null,
         ["text_match(body, \"fox\")"] = r => r.Text == "quick fox",
+        ["phrase_match(body, \"fox quick\", 2) or phrase_match(body, \"dog lazy\", 1)"] = r => r.Text == "quick fox",
         ["tag != 1 and not (tag > 1 or json_contains(tag, 2))"] = r => r.Tag is not ("1" or "1.0" or "2" or "[1,2]"),
         ["serial < 0"] = _ => false,
     };

@@ -11,7 +11,16 @@ public static class MatchIndexes
     /// <summary>Above every allocated id. It is not negative, because verify parses the id in a file name without a sign.</summary>
     private const long FirstId = 1_000_000_000_000_000;
 
-    public static long IdOf(FieldId field) => FirstId + field.Value;
+    /// <summary>Files with positions have other ids, so that earlier releases, which cannot read them, ignore them.</summary>
+    private const long FirstIdWithPositions = 2 * FirstId;
+
+    public static long IdOf(FieldId field) => FirstIdWithPositions + field.Value;
+
+    /// <summary>The index that a file serves. A text index of an earlier release serves until the segment has its replacement.</summary>
+    internal static long IndexServedBy(this SegmentRecord segment, SegmentIndexRecord file) =>
+        file.IndexId == FirstId + file.Field.Value && segment.Indexes.All(i => i.IndexId != IdOf(file.Field))
+            ? IdOf(file.Field)
+            : file.IndexId;
 
     public static bool IsMatchIndex(long indexId) => indexId >= FirstId;
 
