@@ -46,8 +46,8 @@ internal sealed class ProcessMemory(Func<(long Heap, long Other)> measure, TimeP
         try
         {
             // The JIT keeps its code in shared memory. The cap excludes mapped files on a tmpfs, which the kernel also counts there.
-            var lines = OperatingSystem.IsLinux() ? File.ReadAllLines("/proc/self/status") : [];
-            return BytesOf(lines, "RssAnon:") + Math.Min(BytesOf(lines, "RssShmem:") ?? 0, RuntimeBytes);
+            var status = OperatingSystem.IsLinux() ? File.ReadAllBytes("/proc/self/status") : [];
+            return BytesOf(status, "\nRssAnon:"u8) + Math.Min(BytesOf(status, "\nRssShmem:"u8) ?? 0, RuntimeBytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -55,10 +55,17 @@ internal sealed class ProcessMemory(Func<(long Heap, long Other)> measure, TimeP
         }
     }
 
-    private static long? BytesOf(string[] lines, string label) =>
-        Array.Find(lines, l => l.StartsWith(label, StringComparison.Ordinal)) is { } line
-            ? 1024 * long.Parse(line[label.Length..^"kB".Length], CultureInfo.InvariantCulture)
-            : null;
+    private static long? BytesOf(ReadOnlySpan<byte> status, ReadOnlySpan<byte> label)
+    {
+        var start = status.IndexOf(label);
+        if (start < 0)
+        {
+            return null;
+        }
+
+        var value = status[(start + label.Length)..];
+        return 1024 * long.Parse(value[..value.IndexOf("kB"u8)], CultureInfo.InvariantCulture);
+    }
 
     private sealed record Sample(long At, (long Heap, long Other) Bytes);
 }
