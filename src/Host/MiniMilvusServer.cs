@@ -121,7 +121,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         };
         if (options.Has(Roles.Proxy))
         {
-            builder.Services.Configure<SocketTransportOptions>(socket => socket.MaxReadBufferSize = StreamLimits.ConnectionBufferBytes);
+            builder.Services.Configure<SocketTransportOptions>(StreamLimits.Set);
         }
 
         builder.WebHost.ConfigureKestrel(kestrel =>

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Transport;
 
@@ -17,6 +18,13 @@ internal static class StreamLimits
     private const int ConnectionBytesMax = 4 * ConnectionBufferBytes;
 
     private const int ConnectionsMin = 1024;
+
+    /// <summary>For the sockets of a process that serves clients.</summary>
+    public static void Set(SocketTransportOptions socket)
+    {
+        socket.MaxReadBufferSize = ConnectionBufferBytes;
+        socket.WaitForDataBeforeAllocatingBuffer = false; // It saves an idle connection one block, but adds a system call to each read.
+    }
 
     /// <param name="servesClients">Else only roles connect, which always answer.</param>
     public static void Set(KestrelServerLimits limits, bool servesClients, long memoryBytes, MessageRoom room)
