@@ -4,6 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
+using System.Runtime.CompilerServices;
 
 namespace MiniMilvus.Core.Expressions;
 
@@ -135,6 +136,7 @@ internal sealed partial class FilterBinder(
     public FilterExpression Contains(JsonOperand array, ContainsMode mode, ImmutableArray<FilterValue> values, int position) =>
         new ContainsFilter(array, mode, AsElements(array.Field, values, position));
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public FilterExpression In(FilterNode left, ImmutableArray<FilterValue> values, int position)
     {
         if (left.Operand is { Kind: FilterValueKind.Timestamp })
@@ -144,9 +146,13 @@ internal sealed partial class FilterBinder(
         }
 
         var operand = AsComparable(left);
+        var kind = operand.Kind;
         foreach (var value in values)
         {
-            CheckComparable(operand.Kind, CompareOperator.Equal, value.Kind, position);
+            if (value.Kind != kind)
+            {
+                CheckComparable(kind, CompareOperator.Equal, value.Kind, position);
+            }
         }
 
         return new InFilter(
@@ -250,10 +256,31 @@ internal sealed partial class FilterBinder(
             : throw lexer.Error(token.Position, "expected a template with a list", found.GetType().Name);
     }
 
-    private ImmutableArray<FilterValue> List(IEnumerable list, FilterToken token, int arrays) =>
-        [.. list.Cast<object>().Select(item => arrays > 0 && item is IEnumerable inner and not string
+    private ImmutableArray<FilterValue> List(IEnumerable list, FilterToken token, int arrays)
+    {
+        // The runtime lets an unsigned array pass as a signed one.
+        if (list is ICollection<long> integers && list.GetType() != typeof(ulong[]))
+        {
+            return Integers(integers.ToArray());
+        }
+
+        return [.. list.Cast<object>().Select(item => arrays > 0 && item is IEnumerable inner and not string
             ? FilterValue.OfArray(List(inner, token, arrays - 1))
             : Value(token, item))];
+    }
+
+    /// <summary>Converts a list that may have many thousands of keys, without boxing them.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static ImmutableArray<FilterValue> Integers(long[] integers)
+    {
+        var values = ImmutableArray.CreateBuilder<FilterValue>(integers.Length);
+        foreach (var integer in integers)
+        {
+            values.Add(FilterValue.Of(integer));
+        }
+
+        return values.MoveToImmutable();
+    }
 
     /// <summary>Limits repeated uses of a template: each one copies its value, so a short filter could otherwise fill the memory.</summary>
     private object Use(FilterToken token)

@@ -1,7 +1,9 @@
 using System.Collections.Frozen;
+using System.Collections.Immutable;
 using System.Globalization;
-using System.Text;
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Errors;
+using System.Text;
 
 namespace MiniMilvus.Core.Expressions;
 
@@ -82,7 +84,7 @@ internal sealed class FilterLexer(string text)
 
         foreach (var symbol in s_symbols)
         {
-            if (string.CompareOrdinal(text, start, symbol, 0, symbol.Length) == 0)
+            if (symbol[0] == c && string.CompareOrdinal(text, start, symbol, 0, symbol.Length) == 0)
             {
                 _at += symbol.Length;
                 return new FilterToken(FilterTokenKind.Symbol, start, symbol);
@@ -90,6 +92,44 @@ internal sealed class FilterLexer(string text)
         }
 
         throw Error(start, "expected an operand or an operator", $"'{c}'{(c == '=' ? " (equality is ==)" : "")}");
+    }
+
+    /// <summary>Estimates the number of elements in the list that begins at a position: its commas up to the next bracket.</summary>
+    public int EstimateElements(int position)
+    {
+        var rest = text.AsSpan(position);
+        return 1 + rest[..Math.Max(0, rest.IndexOfAny('[', ']'))].Count(',');
+    }
+
+    /// <summary>
+    /// Reads the plain decimal integers that follow a comma in a list, each with the comma after it. A long list of keys thus needs no
+    /// tokens. Any other element, and the last one, is left for <see cref="Next"/>.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void ReadIntegers(ImmutableArray<FilterValue>.Builder values, int countMax)
+    {
+        var rest = text.AsSpan(_at);
+        while (values.Count < countMax)
+        {
+            var element = rest.TrimStart(' ');
+            var (digits, value) = (0, 0UL);
+            for (; digits < element.Length && char.IsAsciiDigit(element[digits]); digits++)
+            {
+                value = unchecked((10 * value) + (uint)(element[digits] - '0'));
+            }
+
+            // Up to 19 digits cannot overflow 64 bits. A leading zero means octal.
+            var isPlain = digits is > 0 and <= 19 && value <= long.MaxValue && (digits == 1 || element[0] != '0');
+            if (!isPlain || digits == element.Length || element[digits] != ',')
+            {
+                break;
+            }
+
+            values.Add(FilterValue.Of((long)value));
+            rest = element[(digits + 1)..];
+        }
+
+        _at = text.Length - rest.Length;
     }
 
     public MiniMilvusException Error(int position, string expected, string found, ErrorReason reason = ErrorReason.InvalidParameter) =>
@@ -224,10 +264,18 @@ internal sealed class FilterLexer(string text)
         }
     }
 
-    private static uint Digit(char c) => char.IsAsciiHexDigit(c) ? (uint)Convert.ToInt32(c.ToString(), 16) : uint.MaxValue;
+    private static uint Digit(char c) =>
+        char.IsAsciiDigit(c) ? (uint)(c - '0') : char.IsAsciiHexDigit(c) ? (uint)((c | 0x20) - 'a' + 10) : uint.MaxValue;
 
     private FilterToken Quoted(int start, char quote)
     {
+        var end = start + 1 + text.AsSpan(start + 1).IndexOfAny(quote, '\\');
+        if (end > start && text[end] == quote)
+        {
+            _at = end + 1;
+            return new FilterToken(FilterTokenKind.Text, start, text[(start + 1)..end]);
+        }
+
         var value = new StringBuilder();
         var patternEscape = 0;
         for (_at = start + 1; _at < text.Length; _at++)

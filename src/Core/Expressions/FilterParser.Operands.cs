@@ -318,7 +318,8 @@ internal sealed partial class FilterParser
         Expect("[");
         var isInner = _isList;
         _isList = true;
-        var values = ImmutableArray.CreateBuilder<FilterValue>();
+        var values = ImmutableArray.CreateBuilder<FilterValue>(
+            Math.Min(_lexer.EstimateElements(_token.Position), FilterExpression.PartsMax));
         while (!_token.Is("]"))
         {
             if (values.Count == FilterExpression.PartsMax)
@@ -332,11 +333,12 @@ internal sealed partial class FilterParser
                 break;
             }
 
+            _lexer.ReadIntegers(values, FilterExpression.PartsMax);
             Advance();
         }
 
         _isList = isInner;
         Expect("]");
-        return values.ToImmutable();
+        return values.DrainToImmutable();
     }
 }

@@ -38,6 +38,26 @@ public sealed class FilterParserTests
         FilterExpression.Parse(filter, schema ?? Closed, templates)!.ToText();
 
     [Theory]
+    [InlineData("[1,2, 3,  0, 017, 0x1F, 0Xa, 5]", "[1, 2, 3, 0, 15, 31, 10, 5]")]
+    [InlineData("[1, 2 , -3, 4 + 1, 6.5, 1e2, 7,]", "[1, 2, -3, 5, 6.5, 100.0, 7]")]
+    [InlineData("[1, 9223372036854775807, -9223372036854775808, 2]", "[1, 9223372036854775807, -9223372036854775808, 2]")]
+    [InlineData("[1, 9223372036854775808, 2]", null)]
+    [InlineData("[1, 18446744073709551617, 2]", null)]
+    [InlineData("[1, 2,, 3]", null)]
+    [InlineData("[1, 2, 3", null)]
+    public void List_mixes_plain_integers_with_other_spellings(string list, string? expected)
+    {
+        if (expected is null)
+        {
+            Assert.Throws<MiniMilvusException>(() => Text($"id in {list}"));
+        }
+        else
+        {
+            Assert.Equal($"id in {expected}", Text($"id in {list}"));
+        }
+    }
+
+    [Theory]
     [InlineData("age == 3", "age == 3")]
     [InlineData("AGE_LIMIT > 3", "$meta['AGE_LIMIT'] > 3")]
     [InlineData("1 < age <= 5", "1 < age and age <= 5")]
