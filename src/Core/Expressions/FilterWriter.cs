@@ -17,6 +17,13 @@ internal static class FilterWriter
         return to.ToString();
     }
 
+    public static string Write(FilterOperand operand)
+    {
+        var to = new StringBuilder();
+        Write(operand, to);
+        return to.ToString();
+    }
+
     /// <summary>A list of constants.</summary>
     public static string Write(ImmutableArray<FilterValue> values)
     {
@@ -225,6 +232,9 @@ internal static class FilterWriter
                 var text = value.Number.ToString("R", CultureInfo.InvariantCulture);
                 // An integral float must stay a float.
                 to.Append(text.AsSpan().ContainsAny(".eE") ? text : text + ".0");
+                break;
+            case FilterValueKind.Int:
+                to.Append(CultureInfo.InvariantCulture, $"{value.Int}");
                 break;
             default:
                 to.Append(value.ToString());

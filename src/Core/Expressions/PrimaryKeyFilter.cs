@@ -7,23 +7,15 @@ namespace MiniMilvus.Core.Expressions;
 /// <summary>Recognises filters that name their rows by primary key, so that deletes and gets need no scan.</summary>
 internal static class PrimaryKeyFilter
 {
-    public static ImmutableArray<PrimaryKey>? TryGet(FilterExpression? filter, CollectionSchema schema)
-    {
-        var key = schema.PrimaryKey.Id;
-        return filter switch
-        {
-            CompareFilter
-            {
-                Operator: CompareOperator.Equal, Left: FieldOperand left, Right: ConstantOperand right
-            } when left.Field.Id == key => Keys([right.Value]),
-            CompareFilter
-            {
-                Operator: CompareOperator.Equal, Left: ConstantOperand left, Right: FieldOperand right
-            } when right.Field.Id == key => Keys([left.Value]),
-            InFilter { Operand: FieldOperand operand } membership when operand.Field.Id == key => Keys(membership.Values),
-            _ => null,
-        };
-    }
+    public static ImmutableArray<PrimaryKey>? TryGet(FilterExpression? filter, CollectionSchema schema) =>
+        Equalities.AsList(filter) is { Operand: FieldOperand operand } list && operand.Field.Id == schema.PrimaryKey.Id
+            ? Keys(list.Values)
+            : null;
+
+    /// <summary>The shortest list of keys outside of which no row matches. The filter may have further conditions.</summary>
+    public static ImmutableArray<PrimaryKey>? TryGetCandidates(FilterExpression? filter, CollectionSchema schema) => filter is AndFilter all
+        ? all.Parts.Select(part => TryGetCandidates(part, schema)).Where(keys => keys is not null).MinBy(keys => keys!.Value.Length)
+        : TryGet(filter, schema);
 
     private static ImmutableArray<PrimaryKey>? Keys(ImmutableArray<FilterValue> values)
     {

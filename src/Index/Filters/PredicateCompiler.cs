@@ -11,7 +11,7 @@ namespace MiniMilvus.Index.Filters;
 internal static class PredicateCompiler
 {
     public static PredicateNode Compile(FilterExpression filter, bool isNegated) =>
-        IndexedNode.Wrap(filter, CompileScan(filter, isNegated), isNegated);
+        KeyListNode.Of(filter, isNegated, CompileScan) ?? IndexedNode.Wrap(filter, CompileScan(filter, isNegated), isNegated);
 
     private static PredicateNode CompileScan(FilterExpression filter, bool isNegated) => filter switch
     {

@@ -21,6 +21,9 @@ internal interface IFilterSource
     /// <summary>The scalar index of a prefix of the rows, in row order. It may be empty.</summary>
     ValueBlock[] BlocksOf(IndexedValue key);
 
+    /// <summary>In an empty bitmap of the first rows, sets the bits of those that have one of the primary keys, deleted or not.</summary>
+    void MarkKeys(Column keys, BitSet rows, CancellationToken ct);
+
     /// <inheritdoc cref="Filters.FindWords"/>
     BitSet? FindWords(FieldId field, TextQuery query, CancellationToken ct);
 }
@@ -30,6 +33,7 @@ internal interface IFilterSource
 /// <code>
 /// the condition is             it is evaluated
 /// indexed                      on the dictionary, and on the newest rows, which have no index yet
+/// a list of primary keys       in the key index, unless fewer rows are left to test
 /// not indexed, and narrow      on all remaining rows
 /// not indexed, and wide        later, only on the rows that the read is about to return
 /// text_match or phrase_match   in the text index, and on the newest rows
@@ -67,6 +71,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         AndOrNode both => both.Parts.Sum(part => CostOf(part, segment, rows)),
         IndexedNode leaf when segment.BlocksOf(leaf.Key) is [.., var last] blocks =>
             blocks.Sum(leaf.CostOf) + (rows / IndexSpeedup) + Math.Max(0, rows - last.End),
+        KeyListNode list => Math.Min(list.LookupCost, rows),
         _ => rows,
     };
 
@@ -173,6 +178,11 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
                 }
 
                 rows.AndNot(unmatched);
+                break;
+            case KeyListNode list when list.LookupCost <= rows.Count():
+                var listed = new BitSet(rows.Length);
+                segment.MarkKeys(list.Keys, listed, stop);
+                rows.And(list.IsNegated ? listed.Not() : listed);
                 break;
             default:
                 Scan(node, rows, node is IndexedNode leaf ? LookUp(leaf, rows) : 0, rows.Length);

@@ -4,6 +4,7 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.QueryNode.Postings;
@@ -265,6 +266,29 @@ internal sealed class GrowingSegment : Segment
             }
 
             rows.Add(row);
+        }
+    }
+
+    public override void MarkKeys(Column keys, BitSet rows, CancellationToken ct)
+    {
+        for (var i = 0; i < keys.Count; i++)
+        {
+            ct.ThrowIfCancellationRequested();
+            var key = EncodedKey.Of(keys, i);
+            for (var row = _keys.Newest(key); row != GrowingKeys.None; row = _keys.PreviousRow(row))
+            {
+                if (row >= rows.Length || (key.IsText && !HasKey(row, key)))
+                {
+                    continue;
+                }
+
+                if (rows.Get(row))
+                {
+                    break; // The key is listed again.
+                }
+
+                rows.Set(row);
+            }
         }
     }
 

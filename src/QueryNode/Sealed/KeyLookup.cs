@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.QueryNode.Sealed;
 
@@ -43,6 +44,30 @@ internal sealed class KeyLookup
 
         var (first, end) = Sorted.Find(key);
         return Sorted.Order[first..end];
+    }
+
+    /// <summary>Sets the bits of all rows of the keys, in an empty bitmap of the whole segment.</summary>
+    public void Mark(Column keys, BitSet rows, CancellationToken ct)
+    {
+        if (keys is ScalarColumn<long> numbers && (IsSorted || keys.Count > ScansMax))
+        {
+            Sorted.Mark(numbers.Values.Span, rows, ct);
+            return;
+        }
+
+        for (var i = 0; i < keys.Count; i++)
+        {
+            ct.ThrowIfCancellationRequested();
+            foreach (var row in RowsOf(EncodedKey.Of(keys, i)))
+            {
+                if (rows.Get(row))
+                {
+                    break; // The key is listed again.
+                }
+
+                rows.Set(row);
+            }
+        }
     }
 
     /// <returns>Null if it is time to sort.</returns>

@@ -2,7 +2,9 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.QueryNode.Segments;
+using System.Runtime.CompilerServices;
 
 namespace MiniMilvus.QueryNode.Sealed;
 
@@ -12,6 +14,9 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// </summary>
 internal sealed class SealedKeys
 {
+    /// <summary>The number of binary searches that <see cref="Mark"/> runs side by side.</summary>
+    private const int BatchKeys = 128;
+
     private readonly Column _column;
     private readonly long[] _numbers = [];
     private readonly int[] _order;
@@ -116,7 +121,60 @@ internal sealed class SealedKeys
 
         Interlocked.Increment(ref _searches);
         var first = FirstAtOrAbove(key, 0, skipEqual: false);
-        return first == _order.Length || Compare(first, key) != 0 ? (first, first) : (first, FirstAtOrAbove(key, first, skipEqual: true));
+        if (Compare(first, key) != 0)
+        {
+            return (first, first);
+        }
+
+        var isUnique = first + 1 == _order.Length || Compare(first + 1, key) != 0;
+        return (first, isUnique ? first + 1 : FirstAtOrAbove(key, first, skipEqual: true));
+    }
+
+    /// <summary>Sets the bits of all rows of integer keys, in an empty bitmap of the whole segment.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void Mark(ReadOnlySpan<long> keys, BitSet rows, CancellationToken ct)
+    {
+        Span<long> batch = stackalloc long[BatchKeys];
+        Span<int> positions = stackalloc int[BatchKeys];
+        for (var next = 0; next < keys.Length && _numbers.Length > 0;)
+        {
+            ct.ThrowIfCancellationRequested();
+            var count = 0;
+            for (; next < keys.Length && count < BatchKeys; next++)
+            {
+                batch[count] = keys[next];
+                count += keys[next] >= _numbers[0] & keys[next] <= _numbers[^1] ? 1 : 0;
+            }
+
+            FindPositions(batch[..count], positions[..count]);
+            for (var i = 0; i < count; i++)
+            {
+                // A bit is already set if the key is listed again.
+                for (var at = positions[i]; at < _numbers.Length && _numbers[at] == batch[i] && !rows.Get(_order[at]); at++)
+                {
+                    rows.Set(_order[at]);
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Finds the first position at or above each key, which must not exceed the largest one. The binary searches take each step together
+    /// and without a branch, so that the processor overlaps their cache misses.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private void FindPositions(ReadOnlySpan<long> keys, Span<int> positions)
+    {
+        var numbers = _numbers;
+        positions.Clear();
+        for (var length = numbers.Length; length > 1; length -= length / 2)
+        {
+            var half = length / 2;
+            for (var i = 0; i < keys.Length; i++)
+            {
+                positions[i] += half * (numbers[positions[i] + half - 1] < keys[i] ? 1 : 0);
+            }
+        }
     }
 
     private int FirstAtOrAbove(EncodedKey key, int low, bool skipEqual)

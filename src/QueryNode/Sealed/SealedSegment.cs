@@ -266,6 +266,16 @@ internal sealed class SealedSegment : Segment
         }
     }
 
+    public override void MarkKeys(Column keys, BitSet rows, CancellationToken ct)
+    {
+        var found = rows.Length == Rows ? rows : new BitSet(Rows);
+        _keys.Mark(keys, found, ct);
+        if (found != rows)
+        {
+            rows.Or(BitSet.FromWords(found.Words[..rows.Words.Length], rows.Length));
+        }
+    }
+
     public override IEnumerable<RowRun> Runs(int rows)
     {
         yield return new RowRun(_rows.Columns, 0, rows);

@@ -11,7 +11,11 @@ internal sealed record CompiledFilter(FilterExpression Expression, ColumnPredica
 {
     /// <summary>Null if the text is blank.</summary>
     public static CompiledFilter? Of(string text, CollectionSchema schema, Action<long>? onScanned = null) =>
-        FilterExpression.ParseWritten(text, schema) is { } parsed
-            ? new CompiledFilter(parsed, ColumnPredicate.Compile(TextFilter.WithAnalyzers(parsed, FieldAnalyzers.DefaultOf)), onScanned)
-            : null;
+        FilterExpression.ParseWritten(text, schema) is { } parsed ? Of(parsed, onScanned) : null;
+
+    public static CompiledFilter Of(FilterExpression parsed, Action<long>? onScanned)
+    {
+        var merged = Equalities.Merge(parsed);
+        return new CompiledFilter(merged, ColumnPredicate.Compile(TextFilter.WithAnalyzers(merged, FieldAnalyzers.DefaultOf)), onScanned);
+    }
 }

@@ -92,6 +92,8 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
     /// </summary>
     public abstract void FindKey(EncodedKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows);
 
+    public abstract void MarkKeys(Column keys, BitSet rows, CancellationToken ct);
+
     /// <summary>The rows of a run in key order, relative to its first row. They may include later rows of its key column.</summary>
     public abstract ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys);
 

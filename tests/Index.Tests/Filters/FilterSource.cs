@@ -49,6 +49,13 @@ internal sealed class FilterSource(ImmutableArray<Column> columns, int blockRows
         ? new FoundRows(last.End, [.. blocks.Select(block => (block.FirstRow, block.Find(range)))])
         : null;
 
+    public void MarkKeys(Column keys, BitSet rows, CancellationToken ct)
+    {
+        var listed = Enumerable.Range(0, keys.Count).Select(keys.ValueAt).ToHashSet();
+        Column stored = columns.First(column => column.Field == keys.Field);
+        for (int row = 0; row < rows.Length; row++) rows.Set(row, listed.Contains(stored.ValueAt(row)));
+    }
+
     public BitSet? FindWords(FieldId field, TextQuery query, CancellationToken ct) => null;
 
     private ValueBlock Merged(IndexedValue key, int[] rows)
