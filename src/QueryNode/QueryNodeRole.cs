@@ -172,12 +172,13 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             throw MiniMilvusException.Invalid($"query: expected offset and limit ≥ 0, found {request.Offset} and {request.Limit}");
         }
 
-        var isUse = !request.CountOnly || request.Filter.Length > 0; // Admin pages count the rows of every collection.
+        var isUse = !request.CountOnly || !request.Where.IsNone; // Admin pages count the rows of every collection.
         isUse &= request.Addresses.IsEmpty; // The search that found the addresses was the use, and range reads suffice.
         using var held = new HeldShards(_shards, _options.LoadWait, _time);
         var shards = await held.OpenAsync(record, request.Channels, ct);
-        using var view = await OpenViewAsync(record, shards, request, [], isUse, ct);
-        using var segments = ColdRead.Over(view, record, [], request.OutputFields, isUse, _parts, _reads);
+        var sorted = request.Order?.Fields ?? [];
+        using var view = await OpenViewAsync(record, shards, request, sorted, isUse, ct);
+        using var segments = ColdRead.Over(view, record, sorted, request.OutputFields, isUse, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
         return await (request.Addresses.IsEmpty
@@ -244,9 +245,25 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             && record.Channels.Any(c => _shards.Find(c) is not null) ? record : null;
     }
 
-    private CompiledFilter? Compile(string filter, CollectionSchema schema) => filter.Length == 0
-        ? null
-        : _filters.GetOrParse(schema, [filter], () => CompiledFilter.Of(filter, schema, _metrics.RowsScanned.Add));
+    private CompiledFilter? Compile(ReadFilter filter, CollectionSchema schema)
+    {
+        if (filter.Expression is not { } parsed)
+        {
+            return filter.IsNone ? null : CompileText(filter.Text, schema);
+        }
+
+        // Several nodes in one process may share a filter, and each has its own metrics.
+        if (filter.Compiled is not CompiledFilter compiled || compiled.OnScanned?.Target != _metrics.RowsScanned)
+        {
+            compiled = CompiledFilter.Of(parsed, _metrics.RowsScanned.Add);
+            filter.Compiled = compiled;
+        }
+
+        return compiled;
+    }
+
+    private CompiledFilter? CompileText(string text, CollectionSchema schema) =>
+        _filters.GetOrParse(schema, [text], () => CompiledFilter.Of(text, schema, _metrics.RowsScanned.Add));
 
     /// <summary>
     /// Waits for the guarantee and takes the snapshots. If compaction may have purged rows visible at the read timestamp, the read retries
@@ -302,7 +319,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         ReadView Open(Timestamp at, CatalogSnapshot catalog) => ReadView.Of(
-            shards, request.Partitions, request.IgnoreGrowing, at, record.Schema, Compile(request.Filter, record.Schema),
+            shards, request.Partitions, request.IgnoreGrowing, at, record.Schema, Compile(request.Where, record.Schema),
             TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, point.Cut);
     }
 

@@ -23,6 +23,19 @@ public sealed class QueryWireTests
     }
 
     [Fact]
+    public void Order_and_its_confirmation_survive_the_wire()
+    {
+        var wire = QueryWire.ToWire(new RetrieveRequest { Collection = default, Channels = [], Guarantee = default });
+        wire.Order.Add([new() { Field = 101, IsDescending = true }, new() { Field = 102, NullsFirst = true }]);
+        Assert.Equal(wire, QueryWire.ToWire(QueryWire.FromWire(wire)));
+
+        var response = QueryWire.ToWire(new RetrieveResult([], 0, default));
+        Assert.False(response.IsOrdered);
+        response.IsOrdered = true;
+        Assert.Equal(response, QueryWire.ToWire(QueryWire.FromWire(response)));
+    }
+
+    [Fact]
     public void Every_search_option_reaches_a_remote_query_node()
     {
         object[] samples = [true, 7, 1.5f, new SearchPlace(2, new PrimaryKey("key"))];

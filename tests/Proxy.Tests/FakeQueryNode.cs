@@ -26,6 +26,9 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
     /// <summary>False for a node of an older release.</summary>
     public bool KnowsAddresses { get; set; } = true;
 
+    /// <summary>False for a node of an older release.</summary>
+    public bool KnowsOrder { get; set; } = true;
+
     /// <summary>Null for a node of an older release.</summary>
     public CorpusStatistics? Statistics { get; set; }
 
@@ -82,9 +85,19 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
             return new RetrieveResult([], rows.Count, snapshot);
         }
 
-        var window = rows.Skip((int)request.Offset).Take((int)(request.Limit ?? int.MaxValue)).ToList();
         var schema = collections(request.Collection).Schema;
-        return new RetrieveResult([.. request.OutputFields.Select(f => Column(schema, f, window))], window.Count, snapshot);
+        var order = KnowsOrder ? request.Order : null;
+        if (order is not null)
+        {
+            var sorted = order.Sort([.. order.Fields.Select(f => Column(schema, f, rows))], Enumerable.Range(0, rows.Count), ct);
+            rows = [.. sorted.Select(position => rows[position])];
+        }
+
+        var window = rows.Skip((int)request.Offset).Take((int)(request.Limit ?? int.MaxValue)).ToList();
+        return new RetrieveResult([.. request.OutputFields.Select(f => Column(schema, f, window))], window.Count, snapshot)
+        {
+            IsOrdered = order is not null,
+        };
     }
 
     /// <summary>Up to where the node has applied the log; a later guarantee is reached at once.</summary>

@@ -2,7 +2,10 @@ using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Proxy.Reading;
 using static MiniMilvus.Proxy.Tests.Wire;
+using IQueryNode = MiniMilvus.Core.Query.IQueryNode;
 
 namespace MiniMilvus.Proxy.Tests;
 
@@ -39,6 +42,31 @@ public sealed class OrderTests
         Assert.Equal(expected, string.Join(' ', ids));
         Assert.Equal(ids.Select(id => (float)id),
             result.FieldsData.Single(f => f.FieldName == "vector").Vectors.FloatVector.Data.Where((_, i) => i % 2 == 1));
+    }
+
+    [Theory]
+    [InlineData(false, true, 1)]
+    [InlineData(false, false, 2)]
+    [InlineData(true, true, 3)]
+    [InlineData(true, false, 6)]
+    public async Task Window_is_the_same_on_several_nodes_and_on_nodes_that_ignore_the_order(bool isSplit, bool knowsOrder, int reads)
+    {
+        var options = new ProxyOptions { UnlimitedRowsMax = 5 };
+        await using var world = new Harness(options, isSplit ? harness => new NodePerShard(harness.Node) : null);
+        await world.LoadedAsync(Create("c", shards: 3, fields: [Int64Key(), Vector(), Scalar("n", DataType.Int32)]));
+        int[] ids = [.. Enumerable.Range(0, 40)];
+        var rows = InsertOf("c", 40, Longs("id", [.. ids.Select(id => (long)id)]), Vectors("vector", 2, new float[80]),
+            Ints("n", DataType.Int32, [.. ids.Select(id => id % 7)]));
+        Ok((await world.Service.Insert(rows, world.Call())).Status);
+
+        world.Node.KnowsOrder = knowsOrder;
+        world.Node.Retrieves.Clear();
+        var request = QueryOf("c", "");
+        request.QueryParams.Add([Pair("order_by_fields", "n:desc"), Pair("limit", "4"), Pair("offset", "3")]);
+        var result = await world.Service.Query(request, world.Call());
+        Ok(result.Status);
+        Assert.Equal([27, 34, 5, 12], result.FieldsData.Single(f => f.FieldName == "id").Scalars.LongData.Data);
+        Assert.Equal(reads, world.Node.Retrieves.Count);
     }
 
     [Theory, InlineData("p"), InlineData("_default")]
@@ -79,5 +107,13 @@ public sealed class OrderTests
         await using var world = await RowsAsync();
         var result = await world.Service.Search(SearchOf("c", [0, 0], 4, ("order_by_fields", order)), world.Call());
         Refused(result.Status, code, code == 1700 ? ErrorCode.UnexpectedError : ErrorCode.IllegalArgument, "order_by_fields");
+    }
+
+    private sealed class NodePerShard(IQueryNode node) : IQueryRouter
+    {
+        public IReadOnlyList<QueryTarget> For(CollectionRecord collection, IReadOnlySet<IQueryNode> without) =>
+            [.. collection.Channels.Select(channel => new QueryTarget(node, [channel]))];
+
+        public ValueTask<bool> MayChangeAsync(CancellationToken ct) => new(false);
     }
 }

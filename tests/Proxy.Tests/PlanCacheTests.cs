@@ -58,7 +58,8 @@ public sealed class PlanCacheTests
         var request = Search("c", "id > 3");
         request.OutputFields.Add("id");
         var (first, second) = (await RepeatAsync(world, request), await RepeatAsync(world, request));
-        Assert.Same(first.Filter, second.Filter);
+        Assert.NotNull(first.Where.Expression); // A node in the same process need not parse it again.
+        Assert.Same(first.Where, second.Where);
         Assert.True(first.OutputFields == second.OutputFields); // Compares the arrays by reference.
     }
 

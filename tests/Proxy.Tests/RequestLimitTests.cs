@@ -115,7 +115,7 @@ public sealed class RequestLimitTests // (Q11)
         await using var world = new Harness();
         await world.LoadedAsync(Create("c", fields: [Int64Key(), Vector()]));
         var schema = world.Catalog.Current.Collections.Values.Single().Schema;
-        var order = RowOrder.Of(RequestParams.Of([Pair("order_by_fields", "id:desc,id,id")]), schema)!;
+        var order = OrderParser.Parse(RequestParams.Of([Pair("order_by_fields", "id:desc,id,id")]), schema)!;
         var column = new ScalarColumn<long>(Assert.Single(order.Fields), schema.PrimaryKey.Type, new long[] { 1, 2 });
         Assert.Equal([1, 0], order.Sort([column], [0, 1], CancellationToken.None));
         Assert.Throws<OperationCanceledException>(() => order.Sort([column], [0, 1], s_cancelled));

@@ -9,7 +9,7 @@ internal interface IReadRequest
 
     ImmutableArray<PartitionId> Partitions { get; }
 
-    string Filter { get; }
+    ReadFilter Where { get; }
 
     bool IgnoreGrowing { get; }
 }

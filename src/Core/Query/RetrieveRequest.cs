@@ -3,13 +3,14 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Core.Query;
 
-/// <summary>A scalar query: rows that pass the filter, ordered by primary key.</summary>
+/// <summary>A scalar query: rows that pass the filter, ordered by primary key unless it has another order.</summary>
 public sealed record RetrieveRequest : IReadRequest
 {
     public required CollectionId Collection { get; init; }
     public required ImmutableArray<VChannel> Channels { get; init; }
     public ImmutableArray<PartitionId> Partitions { get; init; } = [];
-    public string Filter { get; init; } = "";
+    public string Filter { get => Where.Text; init => Where = new ReadFilter(value); }
+    internal ReadFilter Where { get; init; } = ReadFilter.None;
     public ImmutableArray<FieldId> OutputFields { get; init; } = [];
     /// <summary>Of the schema that the filter and the fields are from: a node that knows an older one asks for the newest first.</summary>
     public int SchemaVersion { get; init; }
@@ -27,12 +28,17 @@ public sealed record RetrieveRequest : IReadRequest
     /// </summary>
     public long PageBytes { get; init; }
 
+    /// <summary>The order before the offset and limit apply. The primary key breaks ties. Not for a count or a page of a scan.</summary>
+    internal RowOrder? Order { get; init; }
+
     /// <summary>If given, the result has these rows instead, in any order. Rows that the shards do not have are omitted.</summary>
     internal ImmutableArray<RowAddress> Addresses { get; init; } = [];
 
     /// <summary>Return only the number of rows.</summary>
     public bool CountOnly { get; init; }
     public bool IgnoreGrowing { get; init; }
+
+    ReadFilter IReadRequest.Where => Where;
 
     ReadPoint IReadRequest.Point => new(Guarantee, Cut) { IsExact = IsExact };
 }

@@ -22,7 +22,8 @@ public sealed record SearchRequest : IReadRequest
     /// </summary>
     public ImmutableArray<ReadOnlyMemory<byte>> ByteQueries { get; init; } = [];
     /// <summary>The filter's text, checked by the proxy; "" = none.</summary>
-    public string Filter { get; init; } = "";
+    public string Filter { get => Where.Text; init => Where = new ReadFilter(value); }
+    internal ReadFilter Where { get; init; } = ReadFilter.None;
     /// <summary>Fields to return, in this order.</summary>
     public ImmutableArray<FieldId> OutputFields { get; init; } = [];
     /// <summary>Of the schema that the filter and the fields are from: a node that knows an older one asks for the newest first.</summary>
@@ -53,6 +54,8 @@ public sealed record SearchRequest : IReadRequest
     public bool IsByElement { get => Options.IsByElement; init => Options = Options with { IsByElement = value }; }
     public bool IsPage { get => Options.IsPage; init => Options = Options with { IsPage = value }; }
     public SearchPlace? After { get => Options.After; init => Options = Options with { After = value }; }
+
+    ReadFilter IReadRequest.Where => Where;
 
     ReadPoint IReadRequest.Point => new(Guarantee, Cut) { IsExact = IsExact };
 }

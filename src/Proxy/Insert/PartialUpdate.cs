@@ -88,7 +88,7 @@ internal sealed class PartialUpdate(
         var read = Retriever.RequestFor(collection) with
         {
             Partitions = parts,
-            Filter = new InFilter(new FieldOperand(collection.Schema.PrimaryKey), values).ToText(),
+            Where = ReadFilter.Of(new InFilter(new FieldOperand(collection.Schema.PrimaryKey), values)),
             OutputFields = [.. collection.Schema.Fields.Where(f => f.IsPrimaryKey || reads(f)).Select(f => f.Id)],
         };
         return await timestamps.ReadAsync(

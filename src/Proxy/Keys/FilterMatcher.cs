@@ -3,6 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
@@ -56,7 +57,7 @@ internal sealed class FilterMatcher(
         var read = Retriever.RequestFor(collection) with
         {
             Partitions = partition == PartitionId.All ? Readable(collection, partition) : [partition, .. Readable(collection, partition)],
-            Filter = filter.ToText(),
+            Where = ReadFilter.Of(filter),
             OutputFields = [collection.Schema.PrimaryKey.Id],
             Limit = options.UnlimitedRowsMax + 1L,
         };

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
@@ -45,8 +46,8 @@ internal sealed class KeyReader(Retriever retriever)
             while (unread.Length > 0)
             {
                 var listed = KeyColumns.FilterOf(keyField, unread);
-                var text = (filter is null ? listed : new AndFilter([listed, filter])).ToText();
-                var page = await retriever.RetrieveAsync(collection, request with { Filter = text }, snapshot, ct);
+                var where = ReadFilter.Of(filter is null ? listed : new AndFilter([listed, filter]));
+                var page = await retriever.RetrieveAsync(collection, request with { Where = where }, snapshot, ct);
                 if (page.Count == 0)
                 {
                     break;

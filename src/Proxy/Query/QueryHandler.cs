@@ -17,13 +17,14 @@ using MiniMilvus.Proxy.Values;
 namespace MiniMilvus.Proxy.Query;
 
 /// <summary>
-/// Query: rows by filter, by key order; or count(*). Iterators are queries with a lower bound on the key, at the first page's timestamp.
+/// Query: rows by filter, in key order or a given one; or count(*). Iterators are queries with a lower bound on the key, at the first
+/// page's timestamp.
 /// </summary>
 internal sealed class QueryHandler(
     Catalog catalog, CatalogGuard guard, ReadTimestampResolver timestamps, Retriever retriever, ProxyOptions options)
 {
     private readonly NodeIterators _nodeIterators = new();
-    private readonly OrderedRetriever _ordered = new(retriever, options);
+    private readonly FilterCache _filters = new();
     public const string Count = "count(*)";
 
     /// <param name="client">The client's user-agent header.</param>
@@ -60,8 +61,8 @@ internal sealed class QueryHandler(
         Catalog.RequireSame(collection, parameters);
         var (limit, offset) = Window(parameters);
         var times = new TimestampOutput(collection, parameters);
-        var filter = FilterText.Parse(request.Expr, collection, request.ExprTemplateValues, times.Zone);
-        var order = RowOrder.Of(parameters, collection.Schema);
+        var filter = _filters.Parse(request.Expr, collection, request.ExprTemplateValues, times.Zone);
+        var order = OrderParser.Parse(parameters, collection.Schema);
         if (order is not null && parameters.Flag("iterator"))
         {
             throw MiniMilvusException.Invalid(ErrorReason.NotSupported, "order_by_fields is not supported in an iterator");
@@ -76,7 +77,7 @@ internal sealed class QueryHandler(
         {
             CheckCount(request, limit);
         }
-        else if (filter is null && limit is null)
+        else if (filter.IsNone && limit is null)
         {
             throw MiniMilvusException.Invalid("query: an empty expression requires a limit, found none");
         }
@@ -92,7 +93,8 @@ internal sealed class QueryHandler(
         var read = Retriever.RequestFor(collection) with
         {
             Partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp),
-            Filter = filter?.ToText() ?? "",
+            Where = filter,
+            Order = isCount ? null : order,
             OutputFields = output?.Ids ?? [],
             Limit = isCount ? null : limit ?? options.UnlimitedRowsMax + 1L,
             Offset = offset,
@@ -105,9 +107,7 @@ internal sealed class QueryHandler(
         {
             var names = request.PartitionNames;
             read = snapshot.HasLeftFirstPage ? read with { Partitions = Catalog.PartitionsToRead(collection, names) } : read;
-            var result = order is null || isCount
-                ? await retriever.RetrieveAsync(collection, read, snapshot, ct)
-                : await _ordered.RetrieveAsync(collection, read, order, limit, snapshot, ct);
+            var result = await retriever.RetrieveAsync(collection, read, snapshot, ct);
             return level is { IsIterator: true, IsExact: false }
                 && await catalog.PartitionsSinceAsync(collection, names, read.Partitions, result.Snapshot, ct) is { } more
                 ? await retriever.RetrieveAsync(collection, read with { Partitions = more }, snapshot, ct)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
@@ -8,7 +9,7 @@ using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Query;
 
-/// <summary>Reads rows by filter from every shard and merges them in primary-key order, each key once.</summary>
+/// <summary>Reads rows by filter from every shard and merges them in the request's order, each key once.</summary>
 internal sealed class Retriever(QueryFanOut reader)
 {
     public static void CheckLoaded(CollectionRecord collection)
@@ -25,14 +26,20 @@ internal sealed class Retriever(QueryFanOut reader)
         new() { Collection = collection.Id, Channels = collection.Channels, Guarantee = Timestamp.Zero };
 
     /// <param name="request">The primary key must be among its output fields, unless it only counts.</param>
+    /// <returns>The output fields, followed by any other fields of the order.</returns>
     public async ValueTask<RetrieveResult> RetrieveAsync(
         CollectionRecord collection, RetrieveRequest request, ReadSnapshot snapshot, CancellationToken ct)
     {
+        if (request.Order is not null)
+        {
+            request = request with { OutputFields = [.. request.OutputFields.Union(request.Order.Fields)] };
+        }
+
         // With several nodes the offset can be taken only after merging.
         var results = await reader.ReadAsync(collection, snapshot, new NodeRead<RetrieveResult>((target, at, _, token) =>
         {
             var isWhole = target.Channels.Length == collection.Channels.Length;
-            return target.Node.RetrieveAsync(request with
+            var part = request with
             {
                 Channels = target.Channels,
                 SchemaVersion = collection.Schema.Version,
@@ -41,11 +48,16 @@ internal sealed class Retriever(QueryFanOut reader)
                 Cut = at.Cut,
                 Offset = isWhole ? request.Offset : 0,
                 Limit = isWhole ? request.Limit : request.Limit + request.Offset,
-            }, token);
+            };
+            return part.Order is null ? target.Node.RetrieveAsync(part, token) : RetrieveOrderedAsync(target.Node, part, token);
         }), ct);
-        var merged = request.CountOnly ? new RetrieveResult([], results.Sum(r => r.Count), Earliest(results))
-            : results.Length > 1 ? Merge(collection, request, results)
-            : results[0];
+        var merged = results switch
+        {
+            _ when request.CountOnly => new RetrieveResult([], results.Sum(r => r.Count), Earliest(results)),
+            [var only] when request.Order is null || only.IsOrdered => only,
+            _ when request.Order is not null => MergeOrdered(collection, request, results, ct),
+            _ => Merge(collection, request, results),
+        };
         return snapshot.Point.Cut.IsNone ? merged : merged with { Snapshot = snapshot.Point.Timestamp };
     }
 
@@ -90,10 +102,30 @@ internal sealed class Retriever(QueryFanOut reader)
             }
         }
 
-        var columns = request.OutputFields.Select(
-            field => ResultColumnGather.Pick([.. results.Select(r => r.Columns.First(c => c.Field == field))], picks));
-        return new RetrieveResult([.. columns], picks.Count, Earliest(results));
+        return new RetrieveResult(Gather(request.OutputFields, results, picks), picks.Count, Earliest(results));
     }
+
+    /// <summary>An older node ignores the order and returns the wrong window. It is asked for all matches, which the merge sorts.</summary>
+    private static async ValueTask<RetrieveResult> RetrieveOrderedAsync(IQueryNode node, RetrieveRequest request, CancellationToken ct)
+    {
+        var result = await node.RetrieveAsync(request, ct);
+        return result.IsOrdered ? result : await node.RetrieveAsync(request with { Order = null, Offset = 0, Limit = null }, ct);
+    }
+
+    private static RetrieveResult MergeOrdered(
+        CollectionRecord collection, RetrieveRequest request, ImmutableArray<RetrieveResult> results, CancellationToken ct)
+    {
+        var order = request.Order!.ThenByKey(collection.Schema.PrimaryKey.Id);
+        var all = results.SelectMany((r, source) => Enumerable.Range(0, (int)r.Count).Select(row => new RowPick(source, row))).ToList();
+        var picks = order.Sort(Gather(order.Fields, results, all), Enumerable.Range(0, all.Count), ct)
+            .Skip(int.CreateSaturating(request.Offset)).Take(int.CreateSaturating(request.Limit ?? long.MaxValue))
+            .Select(position => all[position]).ToList();
+        return new RetrieveResult(Gather(request.OutputFields, results, picks), picks.Count, Earliest(results));
+    }
+
+    private static ImmutableArray<Column> Gather(
+        ImmutableArray<FieldId> fields, ImmutableArray<RetrieveResult> results, List<RowPick> picks) =>
+        [.. fields.Select(field => ResultColumnGather.Pick([.. results.Select(r => r.Columns.First(c => c.Field == field))], picks))];
 
     private static Timestamp Earliest(ImmutableArray<RetrieveResult> results) =>
         results.Aggregate(Timestamp.Max, (earliest, r) => r.Snapshot < earliest ? r.Snapshot : earliest);

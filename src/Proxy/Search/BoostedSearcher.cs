@@ -27,7 +27,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
         var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, keys, snapshot, ct));
         return Rank(search, boosts, found, passing, ct);
 
-        PreparedSearch Wide(int rows, SearchFilter filter)
+        PreparedSearch Wide(int rows, ReadFilter filter)
         {
             rows = Math.Min(rows, options.ResultWindowMax);
             var plan = search.Plan with { Limit = rows };
@@ -49,7 +49,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
         var found = await retriever.RetrieveAsync(search.Collection, Retriever.RequestFor(search.Collection) with
         {
             Partitions = search.Partitions,
-            Filter = new AndFilter([new InFilter(new FieldOperand(key), [.. named]), filter]).ToText(),
+            Where = ReadFilter.Of(new AndFilter([new InFilter(new FieldOperand(key), [.. named]), filter])),
             OutputFields = [key.Id],
         }, snapshot, ct);
         search.Budget.Charge(found.Columns[0].Bytes);

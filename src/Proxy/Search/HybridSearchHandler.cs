@@ -47,7 +47,7 @@ internal sealed class HybridSearchHandler(
         var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
         Retriever.CheckLoaded(collection);
         var parameters = planner.RankParamsOf(request, collection);
-        if (RowOrder.Of(parameters, collection.Schema) is not null)
+        if (OrderParser.Parse(parameters, collection.Schema) is not null)
         {
             throw MiniMilvusException.Invalid(ErrorReason.NotSupported, "order_by_fields is not supported in a hybrid search");
         }

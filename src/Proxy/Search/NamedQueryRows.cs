@@ -73,7 +73,7 @@ internal sealed class NamedQueryRows
         var found = await retriever.RetrieveAsync(_collection, Retriever.RequestFor(_collection) with
         {
             Partitions = search.Partitions,
-            Filter = new InFilter(new FieldOperand(key), [.. named]).ToText(),
+            Where = ReadFilter.Of(new InFilter(new FieldOperand(key), [.. named])),
             OutputFields = [key.Id, _field.Id],
         }, snapshot, ct);
         var (keys, vectors) = (found.Columns.First(c => c.Field == key.Id), found.Columns.First(c => c.Field == _field.Id));

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 
 namespace MiniMilvus.Proxy.Search;
@@ -13,7 +12,7 @@ internal sealed record PreparedSearch(
     CollectionRecord Collection,
     SearchPlan Plan,
     QueryVectors Queries,
-    SearchFilter Filter,
+    ReadFilter Filter,
     ImmutableArray<FieldId> Fields,
     ImmutableArray<PartitionId> Partitions)
 {
@@ -31,13 +30,4 @@ internal sealed record PreparedSearch(
 
     /// <summary>Shared by all searches of a request.</summary>
     public required SearchBudget Budget { get; init; }
-}
-
-/// <summary>A parsed filter, and the text of it that query nodes receive.</summary>
-/// <param name="expression">Null matches every row.</param>
-internal sealed class SearchFilter(FilterExpression? expression)
-{
-    public string Text => field ??= expression?.ToText() ?? "";
-
-    public SearchFilter And(FilterExpression other) => new(expression is null ? other : new AndFilter([expression, other]));
 }

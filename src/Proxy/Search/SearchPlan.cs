@@ -33,7 +33,7 @@ internal sealed record SearchPlan
         var (limit, offset) = Window(parameters, options, isPart);
         var grouping = Grouping.Of(parameters, collection.Schema);
         grouping?.CheckWindow(limit + offset, options);
-        var order = RowOrder.Of(parameters, collection.Schema);
+        var order = OrderParser.Parse(parameters, collection.Schema);
         if (order is not null && (isPart || grouping is not null))
         {
             throw MiniMilvusException.Invalid(

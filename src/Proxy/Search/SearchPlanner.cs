@@ -7,6 +7,7 @@ using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Storage.Catalog;
 using NodaTime;
 using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
+using ReadFilter = MiniMilvus.Core.Query.ReadFilter;
 
 namespace MiniMilvus.Proxy.Search;
 
@@ -18,7 +19,7 @@ internal sealed class SearchPlanner(ProxyOptions options)
 {
     private readonly PlanCache<SearchPlan> _plans = new(), _partPlans = new();
     private readonly PlanCache<RequestParams> _rankParams = new();
-    private readonly PlanCache<SearchFilter> _filters = new();
+    private readonly FilterCache _filters = new();
     private readonly PlanCache<OutputFields> _outputs = new();
 
     /// <param name="isPart">Whether the request is part of a hybrid search.</param>
@@ -37,17 +38,11 @@ internal sealed class SearchPlanner(ProxyOptions options)
     public RequestParams RankParamsOf(HybridSearchRequest request, CollectionRecord collection) =>
         _rankParams.GetOrParse(collection, KeyOf(request.RankParams), () => RequestParams.Of(request.RankParams));
 
-    /// <summary>A filter with template values is not cached, because the parser folds the values into the tree.</summary>
-    public SearchFilter FilterOf(SearchRequest request, CollectionRecord collection, DateTimeZone zone)
+    public ReadFilter FilterOf(SearchRequest request, CollectionRecord collection, DateTimeZone zone)
     {
-        return request.ExprTemplateValues.Count > 0 ? Parse() : _filters.GetOrParse(collection, [request.Dsl, zone.Id], Parse);
-
-        SearchFilter Parse()
-        {
-            var filter = FilterText.Parse(request.Dsl, collection, request.ExprTemplateValues, zone);
-            TenantIsolation.Check(collection, filter);
-            return new SearchFilter(filter);
-        }
+        var filter = _filters.Parse(request.Dsl, collection, request.ExprTemplateValues, zone);
+        TenantIsolation.Check(collection, filter.Expression);
+        return filter;
     }
 
     public OutputFields OutputOf(RepeatedField<string> names, CollectionRecord collection) => names.Count == 0

@@ -102,7 +102,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         Queries = search.Queries.Values,
         QueryCount = search.Queries.Count,
         ByteQueries = search.Queries.Bytes,
-        Filter = search.Filter.Text,
+        Where = search.Filter,
         OutputFields = search.Fields,
         SchemaVersion = search.Collection.Schema.Version,
         Guarantee = at.Timestamp,

@@ -64,6 +64,7 @@ internal sealed class ColdRead : ISegmentSource
     private readonly List<StoredSegment> _copied;
     private readonly bool _isUse;
     private readonly ColdTextFilter? _textFilter;
+    private readonly ImmutableArray<PrimaryKey>? _filterKeys;
     private readonly ConcurrentDictionary<SegmentId, ColdBm25Search> _bm25Searches = [];
 
     private ColdRead(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> searched, ImmutableArray<FieldId> output,
@@ -72,6 +73,7 @@ internal sealed class ColdRead : ISegmentSource
         var fields = FilterFields.Of(view.Filter).AddRange(searched);
         (_collection, _searched, _output, _isUse, _shared, _services) = (collection, searched, output, isUse, shared, node);
         _textFilter = TextFilter.FieldsOf(view.Filter).IsEmpty ? null : new ColdTextFilter(this, view.CompiledFilter!);
+        _filterKeys = PrimaryKeyFilter.TryGetCandidates(view.Filter, view.Schema);
         (_queue, _copied) = (Files.NewQueue(), isUse ? [.. FindCopied(view, searched)] : []);
         _copied.ForEach(stored => Interlocked.Increment(ref stored.Copies));
         var lacking = view.Cold.Where(p => p.Lacks(fields)).ToList();
@@ -91,6 +93,7 @@ internal sealed class ColdRead : ISegmentSource
     /// <summary>The segments that lack one of those fields in memory and must be read from storage.</summary>
     public ImmutableArray<ColdPart> Parts { get; }
 
+    /// <param name="searched">The vector field of a search, or the fields that a query is ordered by.</param>
     /// <returns>The view itself if everything that the read needs is in memory.</returns>
     public static ISegmentSource Over(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> searched,
         ImmutableArray<FieldId> output, bool isUse, ShardParts shared, ReadServices node) =>
@@ -101,9 +104,10 @@ internal sealed class ColdRead : ISegmentSource
     /// <summary>The cold segments of which a read needs whole columns, because neither their key range nor a cold index suffices.</summary>
     public static IEnumerable<StoredSegment> FindCopied(ReadView view, ImmutableArray<FieldId> searched)
     {
-        var keys = searched.IsEmpty ? FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema) : null;
+        var isSearch = searched.Any(field => view.Schema.Find(field) is { IsVector: true });
+        var keys = isSearch ? null : PrimaryKeyFilter.TryGetCandidates(view.Filter, view.Schema);
         return view.Cold.Where(p => p.Resident is null && p.MayHave(keys)
-            && !(p.Stored.Record.Indexes.Any(i => i.ColdBytes > 0 && searched.Contains(i.Field)) && p.IsFullyVisible(view)))
+            && !(isSearch && p.Stored.Record.Indexes.Any(i => i.ColdBytes > 0 && searched.Contains(i.Field)) && p.IsFullyVisible(view)))
             .Select(p => p.Stored);
     }
 
@@ -227,10 +231,15 @@ internal sealed class ColdRead : ISegmentSource
 
     /// <summary>
     /// A view of one segment with the given fields and those that the filter needs. It occupies memory until it is disposed. It is empty if
-    /// the postings show that no row passes the filter.
+    /// the key range or the postings show that no row passes the filter.
     /// </summary>
     private async Task<ReadView> LoadAsync(ColdPart part, ImmutableArray<FieldId> fields, bool isFiltered, CancellationToken ct)
     {
+        if (isFiltered && !part.MayHave(_filterKeys))
+        {
+            return Resident.Over([]);
+        }
+
         _used.Enqueue(part.Stored);
         var bound = !isFiltered ? (null, [])
             : _textFilter is null ? (Resident.CompiledFilter, FilterFields.Of(Resident.Filter))

@@ -224,6 +224,19 @@ internal sealed class ReadView : ISegmentSource
         return rows;
     }
 
+    /// <summary>Keeps the rows from <see cref="RowsOf"/> that have not expired and pass the filter. Call it from a job.</summary>
+    public List<int> FindMatches(Segment segment, List<int> among, CancellationToken ct)
+    {
+        if (among.Count == 0)
+        {
+            return among;
+        }
+
+        var visible = VisibleRows.At(
+            segment, TimestampOf(segment.Id), _filter?.Predicate, Expired, among, wanted: null, _filter?.OnScanned, ct: ct);
+        return among.FindAll(visible.Contains);
+    }
+
     public void Dispose()
     {
         if (!Interlocked.Exchange(ref _isDisposed, true))

@@ -10,8 +10,8 @@ namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
 /// Runs a scalar query: orders the rows by primary key, keeps the newest row of each key, and applies the offset and limit. If the filter
-/// lists primary keys, they are looked up directly. Otherwise the segments are merged in key order, from the filter's lower
-/// bound up to the limit.
+/// lists a few primary keys, they are looked up directly. Otherwise the segments are merged in key order, from the filter's lower
+/// bound up to the limit. <see cref="OrderedScan"/> finds the rows of a query that has another order.
 /// </summary>
 internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, ISegmentSource segments, ReadServices node)
 {
@@ -21,31 +21,54 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
     /// <summary>A lookup of up to this many keys may run on the caller's thread.</summary>
     private const int ShortJobKeysMax = 64;
 
+    /// <summary>Looking up a key on its own, instead of in a batch, takes as long as preparing the bitmaps of this many rows.</summary>
+    private const int BitmapRowsPerKey = 256;
+
     /// <summary>A <see cref="FoundRow"/>, and its share of the unused capacity of a list.</summary>
     private const int FoundRowBytes = 48;
 
-    private readonly ImmutableArray<PrimaryKey>? _keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
+    private readonly ImmutableArray<PrimaryKey>? _keys = FewKeysOf(view);
+    private readonly bool _isOnlyKeys = view.Filter is not AndFilter;
 
     /// <summary>
     /// The number of keys to find. The newest row of a key may be in any segment, so the offset applies after merging. One key beyond the
     /// node's maximum reveals that the result would be incomplete (Q6). A paged scan instead returns the rest on its next page.
     /// </summary>
     private readonly long _keyLimit = Math.Min(
-        (request.Offset + request.Limit) ?? long.MaxValue, node.Options.RetrieveRowsMax + (request.PageBytes > 0 ? 0L : 1L));
+        long.CreateSaturating((Int128)request.Offset + (request.Limit ?? long.MaxValue)),
+        node.Options.RetrieveRowsMax + (request.PageBytes > 0 ? 0L : 1L));
 
     public async Task<RetrieveResult> RunAsync(CancellationToken ct)
     {
         if (request.CountOnly)
         {
             return new RetrieveResult([], await segments.CountAsync(_keys, (part, token) => RunAsync(part, () =>
-                _keys is null ? part.FindVisibleRows(token).Sum(v => (long)v.Count) : LookUp(part, token).Count, token), ct),
+                _keys is null ? part.FindVisibleRows(token).Sum(v => (long)v.Count)
+                    : part.Segments.Sum(segment => (long)LookUp(part, segment, token).Count), token), ct),
                 view.Earliest);
         }
 
+        var rows = await (request.Order is { } order
+            ? new OrderedScan(order, view, segments, node).FindAsync(_keyLimit, ct)
+            : FindInKeyOrderAsync(ct));
+        if (rows.Count > node.Options.RetrieveRowsMax)
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
+                $"more than {node.Options.RetrieveRowsMax} rows match (QueryNode:RetrieveRowsMax); lower the limit or narrow the filter");
+        }
+
+        rows.RemoveRange(0, (int)Math.Min(request.Offset, rows.Count));
+        var columns = await new OutputColumns(request.OutputFields, view, segments, node).ReadAsync(rows, request.PageBytes, ct);
+        return new RetrieveResult(columns, rows.Count, view.Earliest) { IsOrdered = request.Order is not null };
+    }
+
+    private async Task<List<FoundRow>> FindInKeyOrderAsync(CancellationToken ct)
+    {
         var (rows, isSorted) = (new List<FoundRow>(), false);
         await segments.VisitAsync(_keys, (part, token) => RunAsync(part, () =>
         {
-            var found = _keys is null ? Scan(part, token) : LookUp(part, token);
+            var found = _keys is null ? Scan(part, token)
+                : [.. part.Segments.SelectMany(segment => LookUp(part, segment, token), FoundRow.Of)];
             lock (rows)
             {
                 isSorted = _keys is null && rows.Count == 0 && request.PageBytes == 0; // Then the scan's result is final.
@@ -60,24 +83,25 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
             _ = rows.Count <= OutputColumns.FewRows ? KeepSmallestKeys(rows) : await node.Pool.RunAsync(() => KeepSmallestKeys(rows), ct);
         }
 
-        if (rows.Count > node.Options.RetrieveRowsMax)
-        {
-            throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
-                $"more than {node.Options.RetrieveRowsMax} rows match (QueryNode:RetrieveRowsMax); lower the limit or narrow the filter");
-        }
-
-        rows.RemoveRange(0, (int)Math.Min(request.Offset, rows.Count));
-        var columns = await new OutputColumns(request.OutputFields, view, segments, node).ReadAsync(rows, request.PageBytes, ct);
-        return new RetrieveResult(columns, rows.Count, view.Earliest);
+        return rows;
     }
 
     private Task<T> RunAsync<T>(ReadView part, Func<T> work, CancellationToken ct) =>
-        part.RunAsync(node.Pool, _keys is { Length: <= ShortJobKeysMax } || (part.Filter is not null && part.IsShort), work, ct);
+        part.RunAsync(
+            node.Pool, (_isOnlyKeys && _keys is { Length: <= ShortJobKeysMax }) || (part.Filter is not null && part.IsShort), work, ct);
 
-    private List<FoundRow> LookUp(ReadView part, CancellationToken ct) =>
-    [
-        .. part.Segments.SelectMany(segment => part.RowsOf(segment, _keys!.Value, ct), FoundRow.Of).Where(row => row.Tick > part.Expired),
-    ];
+    /// <summary>Null without a list of keys, and for a long one: the filter looks that up in a batch, which yields a bitmap.</summary>
+    private static ImmutableArray<PrimaryKey>? FewKeysOf(ReadView view) =>
+        PrimaryKeyFilter.TryGetCandidates(view.Filter, view.Schema) is { } keys
+        && (keys.Length <= ShortJobKeysMax || (long)keys.Length * view.Segments.Length * BitmapRowsPerKey < view.Rows)
+            ? keys
+            : null;
+
+    private List<int> LookUp(ReadView part, Segment segment, CancellationToken ct)
+    {
+        var rows = part.RowsOf(segment, _keys!.Value, ct);
+        return _isOnlyKeys ? rows.FindAll(row => segment.TickOf(row) > part.Expired) : part.FindMatches(segment, rows, ct);
+    }
 
     /// <summary>Returns the smallest <see cref="_keyLimit"/> keys, each with its newest row or, in a paged scan, all its rows.</summary>
     private List<FoundRow> Scan(ReadView part, CancellationToken ct)

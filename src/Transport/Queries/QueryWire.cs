@@ -130,6 +130,11 @@ internal static class QueryWire
         wire.OutputFields.AddRange(r.OutputFields.Select(f => f.Value));
         wire.AddressSegments.AddRange(r.Addresses.Select(a => a.Segment.Value));
         wire.AddressRows.AddRange(r.Addresses.Select(a => a.Row));
+        foreach (var term in r.Order?.Terms ?? [])
+        {
+            wire.Order.Add(new OrderField { Field = term.Field.Value, IsDescending = term.IsDescending, NullsFirst = term.NullsFirst });
+        }
+
         if (r.Limit is { } limit)
         {
             wire.Limit = limit;
@@ -152,6 +157,9 @@ internal static class QueryWire
         Offset = r.Offset,
         PageBytes = r.PageBytes,
         Addresses = [.. r.AddressSegments.Zip(r.AddressRows, (segment, row) => new RowAddress(new SegmentId(segment), row))],
+        Order = r.Order.Count == 0
+            ? null
+            : new RowOrder([.. r.Order.Select(term => new OrderTerm(new FieldId(term.Field), term.IsDescending, term.NullsFirst))]),
         CountOnly = r.CountOnly,
         IsExact = r.IsExact,
         IgnoreGrowing = r.IgnoreGrowing,
@@ -159,12 +167,13 @@ internal static class QueryWire
 
     public static RetrieveResponse ToWire(RetrieveResult r)
     {
-        var wire = new RetrieveResponse { Count = r.Count, Snapshot = r.Snapshot.Value };
+        var wire = new RetrieveResponse { Count = r.Count, Snapshot = r.Snapshot.Value, IsOrdered = r.IsOrdered };
         wire.Columns.AddRange(r.Columns.Select(Encode));
         return wire;
     }
 
-    public static RetrieveResult FromWire(RetrieveResponse r) => new([.. r.Columns.Select(Decode)], r.Count, new Timestamp(r.Snapshot));
+    public static RetrieveResult FromWire(RetrieveResponse r) =>
+        new([.. r.Columns.Select(Decode)], r.Count, new Timestamp(r.Snapshot)) { IsOrdered = r.IsOrdered };
 
     public static GetLoadStatusResponse ToWire(LoadStatus s)
     {

@@ -27,6 +27,10 @@ internal static class Cases
         ["text_match(body, \"fox\")"] = r => r.Text == "quick fox",
         ["phrase_match(body, \"fox quick\", 2) or phrase_match(body, \"dog lazy\", 1)"] = r => r.Text == "quick fox",
         ["tag != 1 and not (tag > 1 or json_contains(tag, 2))"] = r => r.Tag is not ("1" or "1.0" or "2" or "[1,2]"),
+        [$"{ByAge} and (id == 40 or id == 122 or 170 == id or id in [208, 251, 40])"] =
+            r => r.Age < 60 && r.Key is 40 or 122 or 170 or 208 or 251,
+        ["not (id == 170 or id == 251 or tag == 1 or tag == true)"] =
+            r => r.Key is not (170 or 251) && r.Tag is not ("1" or "1.0" or "true"),
         ["serial < 0"] = _ => false,
     };
 
@@ -119,6 +123,11 @@ internal static class Cases
             ("offset and limit", r with { Offset = 3, Limit = 60 }),
             ("offset beyond the end", r with { Offset = 1000, Limit = 5 }),
             ("all output", r with { OutputFields = AllFields, SchemaVersion = 2, Limit = 70 }),
+            ("order with nulls last", r with { Order = Order(new OrderTerm(World.Age, IsDescending: true)), Offset = 2, Limit = 9 }),
+            ("order with nulls first", r with { Order = Order(new OrderTerm(World.Age, NullsFirst: true)), Limit = 50 }),
+            ("order of insertion", r with { Order = Order(new OrderTerm(Dataset.Serial)), Limit = 90, Cut = Cut(0, 21) }),
+            ("order by two fields", r with { Order = Order(new(Dataset.Text, IsDescending: true), new(Dataset.Serial)), Limit = 4 }),
+            ("order without a limit", r with { Order = Order(new OrderTerm(Dataset.Text)), OutputFields = AllFields, SchemaVersion = 2 }),
             ("page that ends by size", r with { PageBytes = 900, Limit = 1000 }),
             ("page that ends by limit", r with { PageBytes = 1 << 20, Limit = 50 }),
         ];
@@ -138,6 +147,8 @@ internal static class Cases
             ? r with { QueryCount = count, Queries = queries.SelectMany(q => q).ToArray() }
             : r with { QueryCount = count, ByteQueries = [.. queries.Select(q => Dataset.Encode(r.VectorField, q))] };
     }
+
+    private static RowOrder Order(params OrderTerm[] terms) => new([.. terms]);
 
     private static ReadCut Cut(int shard, int second) => new(ReadCut.None.Confirmed.Add(Channels[shard], At(second)));
 

@@ -50,7 +50,14 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
         var rows = Live(
                 request.Channels, request.Partitions, request.IgnoreGrowing, request.Cut, request.IsExact ? request.Guarantee : null)
             .Where(Cases.Filters[request.Filter]);
-        var keys = rows.GroupBy(r => r.Key).OrderBy(key => key.Key).Skip((int)request.Offset).Take((int?)request.Limit ?? int.MaxValue);
+        var sorted = rows.GroupBy(r => r.Key).OrderBy(_ => 0);
+        foreach (var (field, isDescending, nullsFirst) in request.Order?.Terms ?? [])
+        {
+            sorted = sorted.ThenBy(key => (RankOf(key.Last(), field) is null) != nullsFirst)
+                .ThenBy(key => RankOf(key.Last(), field) * (isDescending ? -1 : 1));
+        }
+
+        var keys = sorted.ThenBy(key => key.Key).Skip((int)request.Offset).Take((int?)request.Limit ?? int.MaxValue);
         if (request.PageBytes == 0)
         {
             return [.. request.CountOnly ? rows : keys.Select(key => key.Last())];
@@ -79,6 +86,9 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
         long Until(Row row) =>
             cut.Confirmed.TryGetValue(Cases.Channels[Dataset.ShardOf(row.Segment)], out var tick) ? tick.UnixMilliseconds / 1000 : now;
     }
+
+    /// <summary>The texts differ in their first letter.</summary>
+    private static int? RankOf(Row row, FieldId field) => field == World.Age ? row.Age : field == Dataset.Text ? row.Text[0] : row.Serial;
 
     private static int Sign(SearchRequest request) =>
         request.Metric is MetricType.L2 or MetricType.Hamming or MetricType.Jaccard or MetricType.MaxSimL2 ? 1 : -1;

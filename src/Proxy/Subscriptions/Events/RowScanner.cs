@@ -87,7 +87,7 @@ internal sealed class RowScanner(
         var request = Retriever.RequestFor(collection) with
         {
             Partitions = partitions,
-            Filter = filter?.ToText() ?? "",
+            Where = ReadFilter.Of(filter),
             OutputFields = fields,
             Limit = limit,
             PageBytes = PageBytes,

@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Rows;
+
+namespace MiniMilvus.QueryNode.Search;
+
+/// <summary>
+/// Finds the first rows of a query that has an order. A key counts with its newest matching row (Q5), which may be in any segment and
+/// may sort anywhere. A round therefore selects candidates, looks up their keys, and drops those that have a newer row. Only stored
+/// duplicates of keys can make another round necessary; it continues after the last candidate.
+/// </summary>
+internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource segments, ReadServices node)
+{
+    /// <summary>Each further round selects four times as many candidates, up to this many.</summary>
+    private const int RoundRowsMax = 1 << 16;
+
+    private readonly RowOrder _order = order.ThenByKey(view.Schema.PrimaryKey.Id);
+    private long _reservedBytes;
+
+    public async Task<List<FoundRow>> FindAsync(long count, CancellationToken ct)
+    {
+        var rows = new List<FoundRow>();
+        OrderedRow? last = null;
+        for (var size = count; rows.Count < count; size = Math.Max(count, Math.Min(4 * size, RoundRowsMax)))
+        {
+            var candidates = await SelectAsync(size, last, ct);
+            var newest = new Dictionary<PrimaryKey, FoundRow>(candidates.Length);
+            Array.ForEach(candidates, candidate => KeepNewest(newest, candidate.Row));
+            var hasEveryMatch = last is null && candidates.Length < size;
+            if (!hasEveryMatch)
+            {
+                await FindNewerRowsAsync(newest, ct);
+            }
+
+            rows.AddRange(candidates.Select(c => c.Row).Where(row => newest[row.Key] == row).Take((int)(count - rows.Count)));
+            if (candidates.Length < size)
+            {
+                break;
+            }
+
+            last = candidates[^1];
+        }
+
+        return rows;
+    }
+
+    private static void KeepNewest(Dictionary<PrimaryKey, FoundRow> newest, FoundRow row)
+    {
+        if (!newest.TryGetValue(row.Key, out var known) || row.LogOrder.CompareTo(known.LogOrder) > 0)
+        {
+            newest[row.Key] = row;
+        }
+    }
+
+    private async Task<OrderedRow[]> SelectAsync(long size, OrderedRow? after, CancellationToken ct)
+    {
+        var all = new FirstRows(_order, view.Schema, size, after);
+        await segments.VisitAsync(keys: null, (part, token) => part.RunAsync(node.Pool, isShort: false, () =>
+        {
+            var first = new FirstRows(_order, view.Schema, size, after);
+            first.Scan(part.FindVisibleRows(searched: null, keys: null, wanted: size, token), token);
+            OutputColumns.Check(first.Count, first.Bytes);
+            first.CopyTexts();
+            lock (all)
+            {
+                all.Add(first, token);
+                return all.Count;
+            }
+        }, token), ct);
+
+        // A round reuses the reservation of the one before it.
+        var addedBytes = Math.Max(0, all.Bytes - _reservedBytes);
+        _reservedBytes += addedBytes;
+        await node.Messages.Current.ReserveMessageAsync(addedBytes / CallMemory.Copies, presentBytes: addedBytes, ct);
+        return all.Count <= OutputColumns.FewRows ? all.Drain(ct) : await node.Pool.RunAsync(() => all.Drain(ct), ct);
+    }
+
+    private Task FindNewerRowsAsync(Dictionary<PrimaryKey, FoundRow> newest, CancellationToken ct)
+    {
+        ImmutableArray<PrimaryKey> keys = [.. newest.Keys];
+        var known = newest.Values.Select(row => new RowAddress(row.Segment, row.Row)).ToHashSet();
+        return segments.VisitAsync(keys, (part, token) => part.RunAsync(node.Pool, isShort: false, () =>
+        {
+            foreach (var segment in part.Segments)
+            {
+                var others = part.RowsOf(segment, keys, token).FindAll(row => !known.Contains(new RowAddress(segment.Id, row)));
+                foreach (var row in part.FindMatches(segment, others, token))
+                {
+                    lock (newest)
+                    {
+                        KeepNewest(newest, FoundRow.Of(segment, row));
+                    }
+                }
+            }
+
+            return true;
+        }, token), ct);
+    }
+}
