@@ -138,6 +138,9 @@ public sealed partial class MilvusClient : IDisposable
     /// <summary>Shared by all collections, because a collection may have several names and timestamps come from one clock.</summary>
     internal ulong LastWrite => Volatile.Read(ref _lastWrite);
 
+    /// <summary>Whether the server has been found to apply <see cref="QueryParameters.OrderByFields"/>.</summary>
+    internal bool IsKnownToSort { get; set; }
+
     internal void WroteAt(ulong timestamp)
     {
         for (var known = LastWrite; known < timestamp;)

@@ -59,18 +59,59 @@ public partial class MilvusCollection<TKey, TRecord>
             yield break;
         }
 
-        // Milvus 2.6 cannot sort. Only the sort columns of all matching rows are transferred.
-        var sort = new TopKeys(_mapper.Key, order, count);
-        await foreach (var page in _remote.QueryAsync(template, sort.Fields, null, level, cancellationToken).ConfigureAwait(false))
-        {
-            sort.Add(page);
-        }
-
-        var records = ReadByKeysAsync(sort.Sorted().Skip(options.Skip), template, options.IncludeVectors, cancellationToken);
+        var records = ReadSortedAsync(
+            template, new SortOrder(_mapper.Key, order), options.Skip, count, options.IncludeVectors, cancellationToken);
         await foreach (var record in records.ConfigureAwait(false))
         {
             yield return record;
         }
+    }
+
+    /// <summary>Reads the first <paramref name="count"/> rows in an order, and returns those after the skipped ones.</summary>
+    private async IAsyncEnumerable<TRecord> ReadSortedAsync(
+        FilterTemplate filter, SortOrder order, int skip, int count, bool includeVectors, [EnumeratorCancellation] CancellationToken ct)
+    {
+        if (count <= WindowMax && count - skip <= RemoteCollection.PageRows)
+        {
+            var fields = _mapper.OutputFields(includeVectors);
+            var page = await _remote.QuerySortedAsync(filter, fields, order, skip, count - skip, _options.ConsistencyLevel, ct)
+                .ConfigureAwait(false);
+            foreach (var record in _mapper.Read<TRecord>(page, includeVectors))
+            {
+                yield return record;
+            }
+
+            yield break;
+        }
+
+        var keys = await ReadSortedKeysAsync(filter, order, count, ct).ConfigureAwait(false);
+        await foreach (var record in ReadByKeysAsync(keys.Skip(skip), filter, includeVectors, ct).ConfigureAwait(false))
+        {
+            yield return record;
+        }
+    }
+
+    /// <summary>An offset cannot pass the server's result window, so each page selects the rows after the previous one.</summary>
+    private async Task<List<object>> ReadSortedKeysAsync(FilterTemplate filter, SortOrder order, int count, CancellationToken ct)
+    {
+        var keys = new List<object>();
+        var seen = new HashSet<object>(); // A concurrent update can move a row to a later page.
+        for (var rest = filter; keys.Count < count;)
+        {
+            var limit = Math.Min(count - keys.Count, WindowMax);
+            var page = await _remote.QuerySortedAsync(rest, order.Fields, order, offset: 0, limit, _options.ConsistencyLevel, ct)
+                .ConfigureAwait(false);
+            var found = _mapper.Key.ReadStored(page);
+            keys.AddRange(found.OfType<object>().Where(seen.Add));
+            if (found.Length < limit)
+            {
+                break;
+            }
+
+            rest = order.After(filter, page);
+        }
+
+        return keys;
     }
 
     private async IAsyncEnumerable<TRecord> ReadByKeysAsync(

@@ -86,6 +86,34 @@ public sealed class RecordTests(Database db)
         Assert.Equal([0], await notes.GetAsync(n => true, 10).IdsAsync());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task OrderBy_continues_beyond_the_result_window_after_nulls_booleans_and_floats(bool ascending)
+    {
+        // The first page ends among the nulls of one field, and among the values of the others.
+        List<Ranked> all = [.. Enumerable.Range(0, 17_000).Select(id => new Ranked
+        {
+            Id = id,
+            Rare = id % 100 == 0 ? id : null,
+            Flag = id % 3 == 0 ? null : id % 3 == 1,
+            Score = id % 11 == 0 ? null : id % 50 / 10f,
+        })];
+        var rows = await db.CreateAsync<long, Ranked>(all);
+
+        var expected = ascending
+            ? all.OrderBy(r => r.Rare).ThenBy(r => r.Flag).ThenByDescending(r => r.Score)
+            : all.OrderByDescending(r => r.Rare).ThenByDescending(r => r.Flag).ThenBy(r => r.Score);
+        var found = rows.GetAsync(r => r.Id != 5, int.MaxValue, new()
+        {
+            Skip = 16_000,
+            OrderBy = o => ascending
+                ? o.Ascending(r => r.Rare).Ascending(r => r.Flag).Descending(r => r.Score)
+                : o.Descending(r => r.Rare).Descending(r => r.Flag).Ascending(r => r.Score),
+        });
+        Assert.Equal(expected.Where(r => r.Id != 5).Skip(16_000).Select(r => r.Id), await found.Select(r => r.Id).ToListAsync());
+    }
+
     [Fact]
     public async Task OrderBy_sorts_by_several_properties_with_nulls_lowest()
     {
@@ -136,5 +164,20 @@ public sealed class RecordTests(Database db)
 
         [VectorStoreVector(2)]
         public float[] Vector { get; set; } = [1, 0];
+    }
+
+    public sealed class Ranked
+    {
+        [VectorStoreKey]
+        public long Id { get; set; }
+
+        [VectorStoreData]
+        public int? Rare { get; set; }
+
+        [VectorStoreData]
+        public bool? Flag { get; set; }
+
+        [VectorStoreData]
+        public float? Score { get; set; }
     }
 }

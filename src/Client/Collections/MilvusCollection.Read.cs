@@ -52,6 +52,7 @@ public sealed partial class MilvusCollection
         request.ExprTemplateValues.AddTemplates(parameters.FilterTemplates);
         request.OutputFields.AddRange(parameters.OutputFields);
         request.PartitionNames.AddRange(parameters.PartitionNames);
+        Add(request.QueryParams, "order_by_fields", parameters.OrderByFields.Count > 0 ? string.Join(',', parameters.OrderByFields) : null);
         return request;
     }
 }

@@ -9,6 +9,11 @@ public sealed class QueryParameters
     public IList<string> PartitionNames { get; init; } = [];
     /// <summary>Values for the placeholders in the filter, such as <c>{ids}</c>: booleans, numbers, strings or lists of them.</summary>
     public IDictionary<string, object> FilterTemplates { get; init; } = new Dictionary<string, object>(StringComparer.Ordinal);
+    /// <summary>
+    /// Scalar fields to sort by, such as <c>price:desc</c> or <c>name:asc:nulls_first</c>. The primary key breaks ties. An iterator rejects
+    /// this option, and Milvus 2.6 ignores it.
+    /// </summary>
+    public IList<string> OrderByFields { get; init; } = [];
     /// <summary>The maximum number of rows to return.</summary>
     public int? Limit { get; set; }
     /// <summary>Rows to skip.</summary>

@@ -116,6 +116,44 @@ internal sealed class RemoteCollection
         }
     }
 
+    public Task<IReadOnlyList<FieldData>> QuerySortedAsync(
+        FilterTemplate filter, List<string> fields, SortOrder order, int offset, int limit, ConsistencyLevel level, CancellationToken ct) =>
+        RunLoadedAsync("Query", async c =>
+        {
+            await RequireSortingAsync(c, ct).ConfigureAwait(false);
+            var parameters = new QueryParameters
+            {
+                FilterTemplates = filter.Parameters,
+                OutputFields = fields,
+                OrderByFields = order.Terms,
+                Offset = offset,
+                Limit = limit,
+                ConsistencyLevel = level,
+            };
+            return await c.QueryAsync(filter.Text, parameters, ct).ConfigureAwait(false);
+        }, ct);
+
+    /// <summary>Milvus 2.6 silently ignores an order. A server that applies orders rejects one on a field that cannot exist.</summary>
+    private async Task RequireSortingAsync(MilvusCollection collection, CancellationToken ct)
+    {
+        if (_client.IsKnownToSort)
+        {
+            return;
+        }
+
+        try
+        {
+            await collection.QueryAsync("", new QueryParameters { OrderByFields = ["?"], Limit = 1 }, ct).ConfigureAwait(false);
+        }
+        catch (MilvusException e) when (e.Message.Contains("order_by", StringComparison.Ordinal))
+        {
+            _client.IsKnownToSort = true;
+            return;
+        }
+
+        throw new NotSupportedException("OrderBy needs a server that applies order_by_fields, and this one ignores it.");
+    }
+
     private static async Task<bool> IsLoadRequestedAsync(MilvusCollection collection, CancellationToken ct)
     {
         try
