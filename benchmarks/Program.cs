@@ -1,5 +1,7 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using MiniMilvus.Benchmarks.Bucket;
+using MiniMilvus.Benchmarks.Features;
 using MiniMilvus.Benchmarks.Freshness;
 using MiniMilvus.Benchmarks.Headline;
 using MiniMilvus.Benchmarks.IndexAlone;
@@ -18,6 +20,7 @@ using MiniMilvus.Storage.Objects;
 
 // dotnet run -c Release --project benchmarks -- NAME [--json] [--server FILE], with one of these names:
 //   headline [servers|passages|pgvector] [--tables]
+//   features [--seed N] [--sizes SMALL,LARGE] [--only PATTERN] [--text FILE] [--rounds N]
 //   passages [rows] [--phases load,rest,replace,pause,restart,uncached] [--pause SECONDS] | passages [rows] --peers [--rounds N]
 //   ingest [--before OTHER/minimilvus.dll]
 //   strong [--before OTHER/minimilvus.dll]
@@ -43,6 +46,15 @@ try
         case "headline":
             await new HeadlineRun(Plain(args).FirstOrDefault(HeadlineTables.Main)).RunAsync(report, measures: !args.Contains("--tables"));
             return 0;
+        case "features":
+            var sizes = Values(args, "--sizes").FirstOrDefault("5000,25000").Split(',');
+            await FeatureBenchmark.RunAsync(report, new FeatureOptions(
+                Seed: Integer(args, "--seed") ?? 1,
+                Sizes: Array.ConvertAll(sizes, rows => int.Parse(rows, CultureInfo.InvariantCulture)),
+                Rounds: Integer(args, "--rounds") ?? 3,
+                Only: new Regex(Values(args, "--only").FirstOrDefault("")),
+                TextFile: Values(args, "--text").FirstOrDefault()));
+            break;
         case "passages" when args.Contains("--peers"):
             await PassageBenchmark.CompareAsync(report, Rows(args, 200_000), Integer(args, "--rounds") ?? 3);
             break;
@@ -87,7 +99,7 @@ try
             break;
         default:
             Console.Error.WriteLine(
-                "expected one of headline, ingest, search, freshness, strong, ticks, index, vectors, embedded, startup, "
+                "expected one of headline, features, ingest, search, freshness, strong, ticks, index, vectors, embedded, startup, "
                 + $"subscribe, bucket, passages, dialogs, wal; found '{args.FirstOrDefault()}'");
             return 2;
     }

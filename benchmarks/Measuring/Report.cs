@@ -43,16 +43,26 @@ internal sealed class Report(bool isJson)
             return;
         }
 
+        Print("figure", _all);
+        if (!Holds)
+        {
+            Print("missed", _all.FindAll(m => m.Holds == false));
+        }
+    }
+
+    private static void Print(string title, List<Measurement> measurements)
+    {
+        var width = measurements.Select(m => m.Name).Append(title).Max(name => name.Length);
         Console.WriteLine();
-        Console.WriteLine($"{"",-2}{"figure",-52}{"value",14} {"unit",-12}{"reference",12} {"ratio",7}  target");
-        foreach (var m in _all)
+        Console.WriteLine($"{"",-2}{title.PadRight(width)}{"value",14} {"unit",-12}{"reference",12} {"ratio",7}  target");
+        foreach (var m in measurements)
         {
             var mark = m.Holds switch { true => "+ ", false => "- ", null => "  " };
             var reference = m.Reference is { } r ? Number(r) : "";
             var ratio = m.Ratio is { } q ? q.ToString("0.00", CultureInfo.InvariantCulture) : "";
             var referenceName = m.ReferenceName.Length > 0 ? $"  (reference: {m.ReferenceName})" : "";
             Console.WriteLine(
-                $"{mark}{m.Name,-52}{Number(m.Value),14} {m.Unit,-12}{reference,12} {ratio,7}  {m.Target}{referenceName}");
+                $"{mark}{m.Name.PadRight(width)}{Number(m.Value),14} {m.Unit,-12}{reference,12} {ratio,7}  {m.Target}{referenceName}");
         }
     }
 
