@@ -62,7 +62,8 @@ internal static class WalThroughput
         .Select(k => (Bytes: k * 1024, Groups: (int)(Bytes / (k * 1024))))
         .Max(g => Math.Max(appended, Math.Max(RawLog.Preallocated(path, g.Bytes, g.Groups), RawLog.Overlapping(path, g.Bytes, g.Groups))));
 
-    private static async Task<(double Rate, List<int> Groups)> AppendAsync(string folder, int recordBytes, int producers, long bytes = Bytes)
+    private static async Task<(double Rate, List<int> Groups)> AppendAsync(
+        string folder, int recordBytes, int producers, long bytes = Bytes)
     {
         var groups = new GroupSizes(recordBytes);
         await using var log = WalBenchmark.Open(folder, groups);
