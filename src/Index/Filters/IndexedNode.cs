@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Values;
@@ -117,6 +118,7 @@ internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : Pred
             ? block.Values.CodesOf(like).GetOffsetAndLength(block.Values.Count).Length
             : Math.Min(block.Values.Count, TestsPerLookup * constants?.Length ?? int.MaxValue);
 
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public override int Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
         {
             Func<int, bool> matches = (_test ??= compile()).Bind(block.Values, stop);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Index.Values;
@@ -13,8 +14,10 @@ internal abstract class RowNode(bool isNegated) : PredicateNode
 {
     public override bool IsRowWise => true;
 
+    protected bool IsNegated => isNegated;
+
     /// <summary>Returns whether the value of a code matches. The condition must read only the dictionary's field or path.</summary>
-    public Func<int, bool> Bind(ValueDictionary values, CancellationToken stop)
+    public virtual Func<int, bool> Bind(ValueDictionary values, CancellationToken stop)
     {
         Func<int, bool?> test = Bind(new ColumnBatch([], values.Count, stop) { Dictionary = values });
         return code => test(code) == !isNegated;
@@ -73,6 +76,16 @@ internal sealed class InRowNode(FilterOperand operand, ConstantSet set, bool isN
 
 internal sealed class LikeRowNode(FilterOperand operand, LikePattern pattern, bool isNegated) : RowNode(isNegated)
 {
+    /// <summary>A pattern may test every value of a dictionary, so each must cost as little as a row of a string column.</summary>
+    public override Func<int, bool> Bind(ValueDictionary values, CancellationToken stop)
+    {
+        Func<int, bool> matchesOther = base.Bind(values, stop);
+        return [MethodImpl(MethodImplOptions.AggressiveOptimization)] (code) =>
+            values.At(code, out ReadOnlySpan<byte> utf8).Kind == FilterValueKind.Text
+                ? pattern.IsMatch(utf8, stop) != IsNegated
+                : matchesOther(code);
+    }
+
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
     {
         RowOperand reader = RowOperand.Bind(operand, batch);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using MiniMilvus.Core.Expressions;
@@ -55,6 +56,7 @@ internal sealed class ValueDictionary
     }
 
     /// <summary>Returns the content of a string only as bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public FilterValue At(int code, out ReadOnlySpan<byte> utf8)
     {
         ReadOnlySpan<byte> bytes = _values[code].Span;
