@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace MiniMilvus.Index.Postings;
 
@@ -20,45 +21,65 @@ internal sealed class PhraseBitmap : IDisposable
     private const int CursorCost = 16;
 
     /// <summary>A pass over a bitmap handles this many bits in the time of setting one.</summary>
-    private const int BitsPerCost = 128;
+    private const int BitsPerCost = 256;
+
+    /// <summary>The reach of a token is shifted by one word, so that it can begin before position 0.</summary>
+    private const int Margin = 64;
 
     private readonly ulong[] _bits;
 
     private PhraseBitmap(int words) => _bits = ArrayPool<ulong>.Shared.Rent(words);
 
-    /// <returns>Null if cursors are cheaper, or if the slop would let one position serve several words.</returns>
+    /// <summary>False if the slop lets one position serve several words. A set bit is then only a candidate.</summary>
+    public bool IsExact { get; private init; }
+
+    /// <returns>Null if cursors alone are cheaper.</returns>
     public static PhraseBitmap? TryBuild(PhraseWord[] words, PositionBlock block, int lastOffset, int slop, CancellationToken ct)
     {
         var length = block.RowStarts[^1];
-        if (slop > SlopMax || length > LengthMax || (slop > 0 && words.Any(word => word.IsRepeat)))
-        {
-            return null;
-        }
-
         var passes = (long)words.Length * (3 + BitOperations.Log2((uint)slop));
-        var cost = words.Sum(word => word.IsRepeat ? 0L : word.End - word.At) + (passes * length / BitsPerCost);
-        if (cost >= (long)CursorCost * (words[0].End - words[0].At))
+        var budget = ((long)CursorCost * (words[0].End - words[0].At)) - (passes * length / BitsPerCost);
+        if (slop > SlopMax || length > LengthMax || budget <= 0 || words.Sum(CostOfMarking) >= budget)
         {
             return null;
         }
 
-        var anchorWords = (length >> 6) + 1;
-        var reachWords = anchorWords + ((lastOffset + slop) >> 6) + 2;
-        var anchors = new PhraseBitmap(anchorWords);
-        using var reach = new PhraseBitmap(reachWords);
+        var anchorWords = DensePositions.WordsFor(length);
+        var reachWords = anchorWords + ((lastOffset + Margin) >> 6) + 2;
+        var anchors = new PhraseBitmap(anchorWords) { IsExact = slop == 0 || !words.Any(word => word.IsRepeat) };
+        using var scratch = new PhraseBitmap(reachWords);
+        var reach = scratch._bits.AsSpan(0, reachWords);
         anchors._bits.AsSpan(0, anchorWords).Fill(ulong.MaxValue);
-        foreach (var word in words)
+        for (var i = 0; i < words.Length; i++)
         {
             ct.ThrowIfCancellationRequested();
+            var word = words[i];
             if (!word.IsRepeat)
             {
-                MarkReach(reach._bits.AsSpan(0, reachWords), block.Positions[word.At..word.End], slop);
+                reach.Clear();
+                var positions = block.Positions[word.At..word.End];
+                if (slop > 0 && i + 1 < words.Length && words[i + 1].IsRepeat)
+                {
+                    MarkNeighbors(reach[1..], positions, distanceMax: lastOffset + slop);
+                }
+                else if (block.FindBitmap(word.At) is { IsEmpty: false } bitmap)
+                {
+                    bitmap.CopyTo(reach[1..]);
+                }
+                else
+                {
+                    Mark(reach[1..], positions);
+                }
+
+                Widen(reach, slop);
             }
 
-            Combine(anchors._bits.AsSpan(0, anchorWords), reach._bits, word.Offset, isUnion: false);
+            Combine(anchors._bits.AsSpan(0, anchorWords), reach, Margin + word.Offset - slop, isUnion: false);
         }
 
         return anchors;
+
+        long CostOfMarking(PhraseWord word) => word.IsRepeat || !block.FindBitmap(word.At).IsEmpty ? 0 : word.End - word.At;
     }
 
     /// <summary>The first set bit in start..end, or −1.</summary>
@@ -83,21 +104,38 @@ internal sealed class PhraseBitmap : IDisposable
 
     public void Dispose() => ArrayPool<ulong>.Shared.Return(_bits);
 
-    /// <summary>Sets the bits from each position to the slop after it.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static void MarkReach(Span<ulong> bits, ReadOnlySpan<int> positions, int slop)
+    private static void Mark(Span<ulong> bits, ReadOnlySpan<int> positions)
     {
-        bits.Clear();
-
         // Neighbors in the list often share a word. Alternating between its halves lets two updates of memory overlap.
         var half = positions.Length / 2;
         for (var i = 0; i < positions.Length - half; i++)
         {
-            var (low, high) = (positions[i] + slop, positions[half + i] + slop);
+            var (low, high) = (positions[i], positions[half + i]);
             bits[low >> 6] |= 1UL << low;
             bits[high >> 6] |= 1UL << high;
         }
+    }
 
+    /// <summary>Marks the positions that are near another one, as those of a repeated token are in a match.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static void MarkNeighbors(Span<ulong> bits, ReadOnlySpan<int> positions, int distanceMax)
+    {
+        var isNearPrevious = 0UL;
+        for (var i = 0; i + 1 < positions.Length; i++)
+        {
+            var position = positions[i];
+            var isNearNext = (ulong)((uint)(positions[i + 1] - position - distanceMax - 1) >> 31); // The sign bit, without a branch.
+            bits[position >> 6] |= (isNearPrevious | isNearNext) << position;
+            isNearPrevious = isNearNext;
+        }
+
+        bits[positions[^1] >> 6] |= isNearPrevious << positions[^1];
+    }
+
+    /// <summary>Also sets the bits up to the slop before each set bit.</summary>
+    private static void Widen(Span<ulong> bits, int slop)
+    {
         for (var width = 1; width <= slop; width *= 2)
         {
             Combine(bits[..^1], bits, Math.Min(width, slop + 1 - width), isUnion: true);
@@ -108,15 +146,17 @@ internal sealed class PhraseBitmap : IDisposable
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Combine(Span<ulong> bits, ReadOnlySpan<ulong> other, int shift, bool isUnion)
     {
-        other = other[(shift >> 6)..];
+        other = other.Slice(shift >> 6, bits.Length + 1); // This checks the bounds of the loop.
         shift &= 63;
+        ref var target = ref MemoryMarshal.GetReference(bits);
+        ref var source = ref MemoryMarshal.GetReference(other);
         var i = 0;
         for (; i + Vector<ulong>.Count <= bits.Length; i += Vector<ulong>.Count)
         {
-            // Two shifts, because a shift by 64 would be one by 0.
-            var shifted = (new Vector<ulong>(other[i..]) >>> shift) | (new Vector<ulong>(other[(i + 1)..]) << 1 << (63 - shift));
-            var own = new Vector<ulong>(bits[i..]);
-            (isUnion ? own | shifted : own & shifted).CopyTo(bits[i..]);
+            var low = Vector.LoadUnsafe(ref source, (nuint)i) >>> shift;
+            var high = Vector.LoadUnsafe(ref source, (nuint)i + 1) << 1 << (63 - shift); // A shift by 64 would be one by 0.
+            var own = Vector.LoadUnsafe(ref target, (nuint)i);
+            (isUnion ? own | low | high : own & (low | high)).StoreUnsafe(ref target, (nuint)i);
         }
 
         for (; i < bits.Length; i++)

@@ -90,7 +90,7 @@ internal static class PhraseSearch
 
                 // The bitmap knows no rows, so it proves a match only if all positions in reach of an anchor are in this row.
                 row = RowOf(rowStarts, row, highest);
-                if (anchors.Next(Math.Max(highest, rowStarts[row] + slop), rowStarts[row + 1] - lastOffset) >= 0)
+                if (anchors.IsExact && anchors.Next(Math.Max(highest, rowStarts[row] + slop), rowStarts[row + 1] - lastOffset) >= 0)
                 {
                     into.Set(block.FirstRow + row++);
                     continue;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Storage.Checksums;
@@ -16,12 +17,12 @@ namespace MiniMilvus.Index.Postings;
 /// <param name="starts">Where the list of each term begins among the positions, followed by the end of the last list.</param>
 /// <param name="verifier">If given, each part is verified and validated at its first use.</param>
 internal sealed class PositionBlock(int firstRow, ReadOnlyMemory<uint> rowStarts, ReadOnlyMemory<uint> terms, ReadOnlyMemory<int> starts,
-    ReadOnlyMemory<uint> positions, BlockVerifier? verifier = null)
+    ReadOnlyMemory<uint> positions, DensePositions dense = default, BlockVerifier? verifier = null)
 {
     /// <summary>Sums of a position, an offset and a slop stay within 32 bits.</summary>
     public const int LengthMax = 1 << 30;
 
-    private const int HeaderBytes = 12;
+    private const int HeaderBytes = 20;
 
     private readonly bool[] _isListVerified = verifier is null ? [] : new bool[terms.Length];
     private volatile bool _areRowsVerified;
@@ -31,7 +32,8 @@ internal sealed class PositionBlock(int firstRow, ReadOnlyMemory<uint> rowStarts
     public int End => firstRow + rowStarts.Length - 1;
 
     /// <summary>The size in a file, and about that in memory.</summary>
-    public int Bytes => HeaderBytes + (sizeof(int) * (rowStarts.Length + terms.Length + starts.Length + positions.Length));
+    public int Bytes => HeaderBytes + (sizeof(ulong) * dense.Words.Length)
+        + (sizeof(int) * (rowStarts.Length + terms.Length + starts.Length + positions.Length + dense.Starts.Length));
 
     /// <summary>The first position of each row, followed by the end of the last row.</summary>
     public ReadOnlySpan<int> RowStarts
@@ -58,14 +60,13 @@ internal sealed class PositionBlock(int firstRow, ReadOnlyMemory<uint> rowStarts
         Require(bytes.Length >= HeaderBytes, "a header of positions", $"{bytes.Length} bytes");
         verifier?.Verify(bytes.Span[..HeaderBytes]);
         var header = MemoryMarshal.Cast<byte, int>(bytes.Span[..HeaderBytes]);
-        var (rowCount, termCount, positionCount) = (header[0], header[1], header[2]);
-        var size = HeaderBytes + (sizeof(int) * (rowCount + 1L + termCount + termCount + 1L + positionCount));
+        var (rowCount, termCount, positionCount, denseCount, bitmapWords) = (header[0], header[1], header[2], header[3], header[4]);
         Require(rowCount is > 0 and <= PostingBlock.RowsMax, $"1 to {PostingBlock.RowsMax} rows of positions", rowCount);
-        Require(termCount >= 0 && positionCount >= 0 && size <= bytes.Length, $"at most {bytes.Length} bytes of positions", size);
 
         var rest = bytes[HeaderBytes..];
         var block = new PositionBlock(
-            firstRow, Take<uint>(rowCount + 1), Take<uint>(termCount), Take<int>(termCount + 1), Take<uint>(positionCount), verifier);
+            firstRow, Take<uint>(rowCount + 1), Take<uint>(termCount), Take<int>(termCount + 1L), Take<uint>(positionCount),
+            new DensePositions(Take<int>(denseCount), Take<ulong>((long)denseCount * bitmapWords)), verifier);
         if (verifier is null)
         {
             block.ValidateRows();
@@ -77,10 +78,12 @@ internal sealed class PositionBlock(int firstRow, ReadOnlyMemory<uint> rowStarts
 
         return block;
 
-        ReadOnlyMemory<T> Take<T>(int count)
+        ReadOnlyMemory<T> Take<T>(long count)
             where T : unmanaged
         {
-            var part = rest[..(sizeof(int) * count)];
+            var countMax = rest.Length / Unsafe.SizeOf<T>();
+            Require(count >= 0 && count <= countMax, $"0 to {countMax} numbers in a block of positions", count);
+            var part = rest[..(Unsafe.SizeOf<T>() * (int)count)];
             rest = rest[part.Length..];
             return ByteView<T>.Of(part);
         }
@@ -88,11 +91,13 @@ internal sealed class PositionBlock(int firstRow, ReadOnlyMemory<uint> rowStarts
 
     public void WriteTo(Span<byte> bytes)
     {
-        Write<int>([rowStarts.Length - 1, terms.Length, positions.Length], ref bytes);
+        Write<int>([rowStarts.Length - 1, terms.Length, positions.Length, dense.Starts.Length, dense.WordsPerBitmap], ref bytes);
         Write(rowStarts.Span, ref bytes);
         Write(terms.Span, ref bytes);
         Write(starts.Span, ref bytes);
         Write(positions.Span, ref bytes);
+        Write(dense.Starts.Span, ref bytes);
+        Write(dense.Words.Span, ref bytes);
     }
 
     /// <summary>The range of a term's list in <see cref="Positions"/>. It is empty if no row has the term.</summary>
@@ -119,11 +124,21 @@ internal sealed class PositionBlock(int firstRow, ReadOnlyMemory<uint> rowStarts
         return default;
     }
 
+    /// <summary>The bitmap of the list that starts here, which must not be empty. Most lists have none.</summary>
+    public ReadOnlySpan<ulong> FindBitmap(int start)
+    {
+        verifier?.Verify(dense.Starts.Span);
+        var index = dense.Starts.Span.IndexOf(start);
+        var bitmap = index < 0 ? [] : dense.Words.Span.Slice(index * dense.WordsPerBitmap, dense.WordsPerBitmap);
+        verifier?.Verify(bitmap);
+        return bitmap;
+    }
+
     private static void Write<T>(scoped ReadOnlySpan<T> values, ref Span<byte> bytes)
         where T : unmanaged
     {
         MemoryMarshal.AsBytes(values).CopyTo(bytes);
-        bytes = bytes[(sizeof(int) * values.Length)..];
+        bytes = bytes[(Unsafe.SizeOf<T>() * values.Length)..];
     }
 
     private static void RequireAscending(ReadOnlySpan<uint> values, long limit)
@@ -150,6 +165,8 @@ internal sealed class PositionBlock(int firstRow, ReadOnlyMemory<uint> rowStarts
     {
         Require(rowStarts.Span[0] == 0, "a first row at position 0", rowStarts.Span[0]);
         RequireAscending(rowStarts.Span, LengthMax);
+        var words = DensePositions.WordsFor((int)rowStarts.Span[^1]);
+        Require(dense.Starts.IsEmpty || dense.WordsPerBitmap == words, $"bitmaps of {words} words", dense.WordsPerBitmap);
     }
 
     private void ValidateList(int index)

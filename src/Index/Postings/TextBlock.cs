@@ -3,12 +3,14 @@ namespace MiniMilvus.Index.Postings;
 /// <summary>One list for each term: list i is <c>Values[Starts[i]..Starts[i + 1]]</c>.</summary>
 internal readonly record struct TermLists(int[] Starts, uint[] Values)
 {
+    public ReadOnlySpan<uint> this[int index] => Values.AsSpan(Starts[index]..Starts[index + 1]);
+
     public static TermLists Allocate(int[] starts) => new(starts, GC.AllocateUninitializedArray<uint>(starts[^1]));
 
     /// <summary>Appends a list of another block to the list at an index, and adds an offset to its values.</summary>
     public void Append(int index, TermLists other, int otherIndex, uint offset)
     {
-        var values = other.Values.AsSpan(other.Starts[otherIndex]..other.Starts[otherIndex + 1]);
+        var values = other[otherIndex];
         var target = Values.AsSpan(Starts[index + 1], values.Length);
         for (var i = 0; i < values.Length; i++)
         {
@@ -38,7 +40,8 @@ internal sealed class TextBlock
         var weights = new ushort[terms.Length];
         Array.Fill(weights, Weight);
         Postings = new PostingBlock(firstRow, rowStarts.Length - 1, terms, postings.Starts, postings.Values, weights, sums: null);
-        Positions = new PositionBlock(firstRow, rowStarts, terms, positions.Starts, positions.Values);
+        var dense = DensePositions.Of(positions, (int)rowStarts[^1]);
+        Positions = new PositionBlock(firstRow, rowStarts, terms, positions.Starts, positions.Values, dense);
     }
 
     public PostingBlock Postings { get; }
