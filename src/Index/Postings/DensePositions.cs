@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace MiniMilvus.Index.Postings;
 
 /// <summary>
@@ -15,6 +17,7 @@ internal readonly record struct DensePositions(ReadOnlyMemory<int> Starts, ReadO
     public static int WordsFor(int length) => (length >> 6) + 1;
 
     /// <param name="length">The end of the block's last row.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static DensePositions Of(TermLists lists, int length)
     {
         var size = WordsFor(length);

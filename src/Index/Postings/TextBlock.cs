@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace MiniMilvus.Index.Postings;
 
 /// <summary>One list for each term: list i is <c>Values[Starts[i]..Starts[i + 1]]</c>.</summary>
@@ -8,6 +10,7 @@ internal readonly record struct TermLists(int[] Starts, uint[] Values)
     public static TermLists Allocate(int[] starts) => new(starts, GC.AllocateUninitializedArray<uint>(starts[^1]));
 
     /// <summary>Appends a list of another block to the list at an index, and adds an offset to its values.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Append(int index, TermLists other, int otherIndex, uint offset)
     {
         var values = other[otherIndex];
@@ -54,6 +57,7 @@ internal sealed class TextBlock
     public long Bytes => Postings.Bytes + Positions.Bytes;
 
     /// <summary>Concatenates the lists of consecutive blocks, term by term.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static TextBlock Merge(TextBlock[] blocks)
     {
         var firstRow = blocks[0].Postings.FirstRow;
@@ -89,6 +93,7 @@ internal sealed class TextBlock
         TermLists Allocate(int values) => new(new int[terms.Length + 1], GC.AllocateUninitializedArray<uint>(values));
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static uint[] MergeTerms(TextBlock[] blocks)
     {
         var terms = new List<uint>(blocks.Max(block => block._terms.Length));

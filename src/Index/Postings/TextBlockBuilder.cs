@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
@@ -39,6 +40,7 @@ internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : ID
     }
 
     /// <param name="dictionary">Numbers the terms of all blocks of the segment. New tokens are added to it.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public TextBlock Build(TokenNumbers dictionary)
     {
         var terms = new uint[_tokens.Count];
@@ -91,6 +93,7 @@ internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : ID
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void AddToken(ReadOnlySpan<char> text, int position)
     {
         var token = (int)_tokens.Add(text);
@@ -116,6 +119,7 @@ internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : ID
     }
 
     /// <summary>The second pass of a counting sort by term.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Distribute(TokenCursor[] cursors, uint[] postings, uint[] positions)
     {
         var occurrences = _occurrences.GetSpan();
