@@ -34,7 +34,8 @@ internal sealed record SampleIndex(IndexFormat Format, ReadOnlyMemory<byte> Cont
         if (index.Text is { } text)
         {
             var words = string.Join(' ', Terms(random, 3));
-            var found = text.Find(number % 2 == 0 ? TextQuery.AnyOf(s_analyzer, words, 1) : TextQuery.Phrase(s_analyzer, $"3 {number / 2}", 4));
+            var phrase = TextQuery.Phrase(s_analyzer, $"3 {number / 2}", 4);
+            var found = text.Find(number % 2 == 0 ? TextQuery.AnyOf(s_analyzer, words, 1) : phrase);
             return string.Join(',', Enumerable.Range(0, Rows).Where(found.Get));
         }
 

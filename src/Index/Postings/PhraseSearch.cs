@@ -68,7 +68,7 @@ internal static class PhraseSearch
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Match(
-        Span<PhraseWord> words, PositionBlock block, PhraseBitmap? anchors, int lastOffset, int slop, BitSet into, CancellationToken ct)
+        PhraseWord[] words, PositionBlock block, PhraseBitmap? anchors, int lastOffset, int slop, BitSet into, CancellationToken ct)
     {
         var rowStarts = block.RowStarts;
         var positions = block.Positions;
@@ -101,8 +101,10 @@ internal static class PhraseSearch
             var first = int.MaxValue;
             var last = 0;
             var position = 0;
-            foreach (ref var word in words)
+            for (var i = 0; i < words.Length; i++)
             {
+                ref var word = ref words[i];
+
                 // Each repetition of a token needs its own position. Taking them in order loses no match.
                 var earliest = word.IsRepeat ? position + 1 : rowStarts[row];
                 word.At = Seek(positions, word.At, word.End, Math.Max(earliest, highest - slop + word.Offset));
