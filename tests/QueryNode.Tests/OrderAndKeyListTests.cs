@@ -7,6 +7,7 @@ using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
@@ -105,6 +106,23 @@ public sealed class OrderAndKeyListTests
 
             await CheckAsync($"n % 2 == 0 and {list}", n => n % 2 == 0 && set.Contains(_keys[n]));
             await CheckAsync($"n < 50 or {list}", n => n < 50 || set.Contains(_keys[n]));
+        }
+    }
+
+    [Theory]
+    [InlineData(new long[] { 7 })]
+    [InlineData(new long[] { 1, -1, 0, 2 })]
+    [InlineData(new long[] { 0, 0, 2 })]
+    [InlineData(new long[] { long.MaxValue, long.MinValue })]
+    [InlineData(new long[] { long.MaxValue, long.MaxValue - 1 })]
+    public void Batch_finds_each_key_among_consecutive_and_other_keys(long[] stored)
+    {
+        var index = new SealedKeys(new ScalarColumn<long>(s_key, DataType.Int64, stored));
+        foreach (var key in stored.Concat([-2, 1, 3, long.MinValue]))
+        {
+            var rows = new BitSet(stored.Length);
+            index.Mark([key], rows, default);
+            Assert.Equal(stored.Select(other => other == key), Enumerable.Range(0, stored.Length).Select(rows.Get));
         }
     }
 

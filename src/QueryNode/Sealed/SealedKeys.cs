@@ -21,6 +21,9 @@ internal sealed class SealedKeys
     private readonly long[] _numbers = [];
     private readonly int[] _order;
     private readonly KeyBloomFilter? _filter;
+
+    /// <summary>Whether the keys are integers without gaps or duplicates. The position of a key then needs no search.</summary>
+    private readonly bool _isConsecutive;
     private long _searches;
 
     /// <param name="ticks">The commit tick of each row, or null if the rows are in tick order.</param>
@@ -48,6 +51,8 @@ internal sealed class SealedKeys
                     }
                 }
 
+                _isConsecutive = IsConsecutive(_numbers);
+
                 // Build the Bloom filter only if the keys fill less than half of their range.
                 if (_numbers.Length > 0 && unchecked((ulong)(_numbers[^1] - _numbers[0])) >= 2UL * (ulong)_numbers.Length)
                 {
@@ -71,6 +76,19 @@ internal sealed class SealedKeys
         for (var i = 1; i < numbers.Length; i++)
         {
             if (numbers[i - 1] > numbers[i])
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private static bool IsConsecutive(ReadOnlySpan<long> sorted)
+    {
+        for (var i = 1; i < sorted.Length; i++)
+        {
+            if (sorted[i] - sorted[i - 1] != 1)
             {
                 return false;
             }
@@ -134,16 +152,22 @@ internal sealed class SealedKeys
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Mark(ReadOnlySpan<long> keys, BitSet rows, CancellationToken ct)
     {
+        if (_numbers is not [.., var max])
+        {
+            return;
+        }
+
+        var min = _numbers[0];
         Span<long> batch = stackalloc long[BatchKeys];
         Span<int> positions = stackalloc int[BatchKeys];
-        for (var next = 0; next < keys.Length && _numbers.Length > 0;)
+        for (var next = 0; next < keys.Length;)
         {
             ct.ThrowIfCancellationRequested();
             var count = 0;
             for (; next < keys.Length && count < BatchKeys; next++)
             {
                 batch[count] = keys[next];
-                count += keys[next] >= _numbers[0] & keys[next] <= _numbers[^1] ? 1 : 0;
+                count += keys[next] >= min & keys[next] <= max ? 1 : 0;
             }
 
             FindPositions(batch[..count], positions[..count]);
@@ -159,13 +183,23 @@ internal sealed class SealedKeys
     }
 
     /// <summary>
-    /// Finds the first position at or above each key, which must not exceed the largest one. The binary searches take each step together
-    /// and without a branch, so that the processor overlaps their cache misses.
+    /// Finds the first position at or above each key, which must be within the range of keys. The binary searches take each step
+    /// together and without a branch, so that the processor overlaps their cache misses.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void FindPositions(ReadOnlySpan<long> keys, Span<int> positions)
     {
         var numbers = _numbers;
+        if (_isConsecutive)
+        {
+            for (var i = 0; i < keys.Length; i++)
+            {
+                positions[i] = (int)(keys[i] - numbers[0]);
+            }
+
+            return;
+        }
+
         positions.Clear();
         for (var length = numbers.Length; length > 1; length -= length / 2)
         {
