@@ -48,6 +48,24 @@ internal sealed class PackedValues(ReadOnlyMemory<byte> offsets, (int Start, Rea
         }
     }
 
+    /// <summary>The bytes of consecutive values, in place. There are fewer values if their chunk ends, but at least one.</summary>
+    /// <param name="bounds">The offsets of these values, and the end of the last.</param>
+    public ReadOnlySpan<byte> Read(int first, int count, out ReadOnlySpan<int> bounds)
+    {
+        Verifier?.Verify(first, count);
+        bounds = MemoryMarshal.Cast<byte, int>(offsets.Span).Slice(first, count + 1);
+        var chunk = chunks.Length - 1;
+        for (; chunks[chunk].Start > bounds[0]; chunk--)
+        {
+            while (bounds[^1] > chunks[chunk].Start)
+            {
+                bounds = bounds[..^1];
+            }
+        }
+
+        return chunks[chunk].Bytes.Span.Slice(bounds[0] - chunks[chunk].Start, bounds[^1] - bounds[0]);
+    }
+
     /// <summary>Packs values into a new array.</summary>
     public static PackedValues Of(int count, Func<int, int> lengthOf, SpanAction<byte, int> write)
     {

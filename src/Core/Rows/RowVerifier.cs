@@ -17,7 +17,12 @@ internal sealed class RowVerifier(bool[] isVerified, Func<int, Range> verifyBloc
 
     public void Verify(int first, int count)
     {
-        for (var row = first; !_isComplete && row < first + count; row++)
+        if (_isComplete || !isVerified.AsSpan(first, count).Contains(false))
+        {
+            return;
+        }
+
+        for (var row = first; row < first + count; row++)
         {
             Verify(row);
         }

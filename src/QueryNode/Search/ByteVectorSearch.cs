@@ -19,11 +19,14 @@ namespace MiniMilvus.QueryNode.Search;
 /// </remarks>
 internal sealed class ByteVectorSearch
 {
-    /// <summary>The approximate cost of scoring one sparse or binary vector, in floats scanned.</summary>
+    /// <summary>The approximate cost of scoring one sparse vector, in floats scanned.</summary>
     private const int FloatsPerRow = 64;
 
     /// <summary>The approximate cost of reading one posting, in floats scanned.</summary>
     private const int FloatsPerPosting = 2;
+
+    /// <summary>A vector list is in the CPU cache after its first query vector, so this many of them cost as much as one scan.</summary>
+    private const int QueryVectorsPerScan = 4;
 
     /// <summary>The number of rows sampled across a segment to estimate the length of its vector lists.</summary>
     private const int SampleRows = 16;
@@ -35,7 +38,7 @@ internal sealed class ByteVectorSearch
     /// <summary>In a search by element, the size of one vector in a row's list. Otherwise 0: the row is scored as a whole.</summary>
     private readonly int _elementBytes;
 
-    private readonly int _vectorsPerQuery;
+    private readonly int _scansPerQuery;
     private readonly VectorListQuery[]? _listQueries;
     private readonly CancellationToken _ct;
 
@@ -48,7 +51,7 @@ internal sealed class ByteVectorSearch
         {
             var space = new VectorSpace(request.Metric.OfVectors() ?? request.Metric, field.Dim);
             _listQueries = [.. request.ByteQueries.Select(q => new VectorListQuery(space, MemoryMarshal.Cast<byte, float>(q.Span)))];
-            _vectorsPerQuery = _listQueries.Max(q => q.Count);
+            _scansPerQuery = (_listQueries.Max(q => q.Count) + QueryVectorsPerScan - 1) / QueryVectorsPerScan;
         }
 
         foreach (var visible in segments)
@@ -91,18 +94,39 @@ internal sealed class ByteVectorSearch
     {
         var query = (int)(number % _request.QueryCount);
         var top = hits.NewPart(query, hits.ThresholdOf(query));
-        var search = new PartSearch(this, query, _parts[(int)(number / _request.QueryCount)], top);
-        var cost = search.Run();
+        var (cost, distances) = Search(_parts[(int)(number / _request.QueryCount)], query, top);
         hits.Add(query, top);
-        hits.Add(new SearchCost { DistancesComputed = search.Distances });
+        hits.Add(new SearchCost { DistancesComputed = distances });
         return cost;
     });
 
-    private long EstimateRowCost(VisibleRows visible) => _listQueries is null ? FloatsPerRow : Enumerable.Range(0, SampleRows)
-        .Max(i => Math.Max(FloatsPerRow, ScoringCostOf(VectorAt(visible.Segment, (int)((long)i * visible.Rows / SampleRows)))));
+    private bool IsBinary => _request.Metric is MetricType.Hamming or MetricType.Jaccard;
+
+    private (long Cost, long Distances) Search(Part part, int query, TopHits top)
+    {
+        if (IsBinary)
+        {
+            var scan = new BinaryScan(_request, query, part.Visible, top);
+            return (scan.Run(part.First, part.End, _ct), scan.Distances);
+        }
+
+        var search = new PartSearch(this, query, part, top);
+        return (search.Run(), search.Distances);
+    }
+
+    private long EstimateRowCost(VisibleRows visible)
+    {
+        if (IsBinary)
+        {
+            return BinaryScan.RowCost(_request.ByteQueries[0].Length);
+        }
+
+        return _listQueries is null ? FloatsPerRow : Enumerable.Range(0, SampleRows)
+            .Max(i => Math.Max(FloatsPerRow, ScoringCostOf(VectorAt(visible.Segment, (int)((long)i * visible.Rows / SampleRows)))));
+    }
 
     private long ScoringCostOf(ReadOnlySpan<byte> vector) =>
-        _listQueries is null ? FloatsPerRow : (long)vector.Length / sizeof(float) * _vectorsPerQuery;
+        _listQueries is null ? FloatsPerRow : (long)vector.Length / sizeof(float) * _scansPerQuery;
 
     private IEnumerable<(int Row, ReadOnlyMemory<byte> Vector)> Vectors(Part part)
     {
@@ -129,16 +153,13 @@ internal sealed class ByteVectorSearch
     /// <returns>NaN if the row is not a hit: an empty list, or a sparse vector without a common term.</returns>
     private float Score(int query, ReadOnlySpan<byte> vector)
     {
-        var queryBytes = _request.ByteQueries[query].Span;
-        return _request.Metric switch
+        if (_listQueries is not null)
         {
-            _ when _listQueries is not null => _listQueries[query].MaxSim(MemoryMarshal.Cast<byte, float>(vector)),
-            MetricType.Hamming => BinaryVector.Hamming(queryBytes, vector),
-            MetricType.Jaccard => BinaryVector.Jaccard(queryBytes, vector),
-            _ => (_bm25?.QueryAt(query).Score(vector) ?? SparseVector.InnerProduct(queryBytes, vector)) is > 0 and var score
-                ? score
-                : float.NaN,
-        };
+            return _listQueries[query].MaxSim(MemoryMarshal.Cast<byte, float>(vector));
+        }
+
+        var score = _bm25?.QueryAt(query).Score(vector) ?? SparseVector.InnerProduct(_request.ByteQueries[query].Span, vector);
+        return score > 0 ? score : float.NaN;
     }
 
     /// <param name="Block">The inverted index of the rows, or null if they must be scanned.</param>
