@@ -23,11 +23,15 @@ internal static class Lanes
         return folded.ToScalar() + folded.GetElement(1);
     }
 
-    /// <summary>Returns the sums of four registers, one per result lane. Uses SSE, which every CPU with 512-bit registers has.</summary>
+    /// <summary>Returns the sums of four registers, one per result lane.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector128<float> Sum4(Vector512<float> a, Vector512<float> b, Vector512<float> c, Vector512<float> d)
+    public static Vector128<float> Sum4(Vector512<float> a, Vector512<float> b, Vector512<float> c, Vector512<float> d) =>
+        Sum4(ReduceTo128(a), ReduceTo128(b), ReduceTo128(c), ReduceTo128(d));
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static Vector128<float> Sum4(Vector128<float> a4, Vector128<float> b4, Vector128<float> c4, Vector128<float> d4)
     {
-        Vector128<float> a4 = ReduceTo128(a), b4 = ReduceTo128(b), c4 = ReduceTo128(c), d4 = ReduceTo128(d);
+        if (!Sse.IsSupported) return Vector128.Create(Sum(a4), Sum(b4), Sum(c4), Sum(d4));
         Vector128<float> ab = Sse.UnpackLow(a4, b4) + Sse.UnpackHigh(a4, b4), cd = Sse.UnpackLow(c4, d4) + Sse.UnpackHigh(c4, d4);
         return Sse.MoveLowToHigh(ab, cd) + Sse.MoveHighToLow(cd, ab);
     }
@@ -49,7 +53,7 @@ internal static class Lanes
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<float> ReduceTo128(Vector512<float> v)
+    public static Vector128<float> ReduceTo128(Vector512<float> v)
     {
         Vector256<float> half = v.GetLower() + v.GetUpper();
         return half.GetLower() + half.GetUpper();

@@ -7,7 +7,7 @@ namespace MiniMilvus.Index.Distances;
 
 /// <summary>
 /// A multi-vector query scored by MaxSim: each query vector is matched with the row's nearest vector, and the scores are summed. A row's
-/// vectors are read only once, four at a time.
+/// vectors are read only once, four at a time, and are compared with two query vectors at a time (<see cref="DistanceTiles{TMetric}"/>).
 /// </summary>
 public sealed class VectorListQuery
 {
@@ -57,7 +57,8 @@ public sealed class VectorListQuery
                 ? Vector128.Create(
                     InnerProduct.InverseNorm(a), InnerProduct.InverseNorm(b), InnerProduct.InverseNorm(c), InnerProduct.InverseNorm(d))
                 : Vector128<float>.One;
-            for (int i = 0; i < nearest.Length; i++)
+            int tiled = DistanceTiles<TMetric>.UpdateNearest(_vectors, list.Slice(row * dimension, 4 * dimension), inverseNorms, nearest);
+            for (int i = tiled; i < nearest.Length; i++)
             {
                 Vector128<float> distances = FourRows<TMetric>.Distances(
                     in Unsafe.Add(ref Unsafe.AsRef(in query), (nint)i * dimension), in a[0], in b[0], in c[0], in d[0], dimension);
