@@ -24,6 +24,8 @@ internal sealed class AnalyzerOptions(JsonElement json, string path)
         }
     }
 
+    public string Json => json.GetRawText();
+
     public bool IsText => json.ValueKind == JsonValueKind.String;
 
     public AnalyzerOptions? Find(string name) =>

@@ -34,18 +34,19 @@ internal static class Analyzers
             pipeline.Add(FilterTable.Stop(stopWords, context));
         }
 
-        // Each filter nests an enumerator, so their number bounds the stack depth.
         if (pipeline.Count > FiltersMax)
         {
             throw options.Unexpected($"at most {FiltersMax} filters");
         }
 
+        var cache = new WordCache($"{version} {options.Json}", word => Filter(word, pipeline));
         var isStandard = tokenizer.IsText && tokenizer.AsText() == "standard" && pipeline.Count == 1 && context.IgnoresCase;
         if (version >= AnalyzerVersions.Fourth && options.Find("type") is null && options.Find("tokenizer") is null)
         {
             var all = ByGrams(Grams.All);
             return new TextAnalyzer(all.Analyze)
             {
+                Hashes = all.Hashes,
                 IsStandard = isStandard,
                 ForIndexing = new TextAnalyzer(text => all.Analyze(text).Select(GramTokenizer.WithPhrasePosition)),
                 ForRanking = ByGrams(Grams.PairsAndLonger),
@@ -57,13 +58,14 @@ internal static class Analyzers
         var tokenize = TokenizerTable.Components.Create(tokenizer, context);
         if (context is not { Normalizes: true, UsesDictionary: true })
         {
-            return new TextAnalyzer(text => Analyze(text, tokenize)) { IsStandard = isStandard };
+            return new TextAnalyzer(text => Analyze(text, tokenize)) { Hashes = text => Hashes(text, tokenize), IsStandard = isStandard };
         }
 
         var renumbered = new TextAnalyzer(text => Analyze(text, normalized => DictionaryPhrases.Renumber(normalized, tokenize)));
         var words = new TextAnalyzer(text => renumbered.Analyze(text).Where(token => token.Position != TextToken.NoPosition));
         return new TextAnalyzer(text => Analyze(text, tokenize))
         {
+            Hashes = text => Hashes(text, tokenize),
             ForIndexing = renumbered,
             Phrases = new PhraseRules(words, DictionaryPhrases.CharacterTerms, text => DictionaryPhrases.Delimit(context.Respell(text))),
         };
@@ -71,11 +73,33 @@ internal static class Analyzers
         TextAnalyzer ByGrams(Grams grams)
         {
             Tokenizer split = normalized => GramTokenizer.Tokenize(normalized, grams);
-            return new TextAnalyzer(text => Analyze(text, split)) { IsStandard = isStandard };
+            return new TextAnalyzer(text => Analyze(text, split)) { Hashes = text => Hashes(text, split), IsStandard = isStandard };
         }
 
-        IEnumerable<TextToken> Analyze(string text, Tokenizer split) => pipeline.Aggregate(
-            context.Normalizes ? Spellings.Normalized.Tokenize(text, split) : split(text), (tokens, filter) => filter(tokens));
+        IEnumerable<TextToken> Analyze(string text, Tokenizer split)
+        {
+            var normalized = Normalize(text);
+            return normalized.WithOriginalOffsets(cache.TokensOf(normalized.Text, split(normalized.Text)));
+        }
+
+        List<uint> Hashes(string text, Tokenizer split)
+        {
+            var normalized = Normalize(text).Text;
+            return cache.HashesOf(normalized, split(normalized));
+        }
+
+        RewrittenText Normalize(string text) => context.Normalizes ? Spellings.Normalized.Rewrite(text) : new(text, Origins: null);
+    }
+
+    private static string[] Filter(string word, List<TokenFilter> pipeline)
+    {
+        List<string> tokens = [word];
+        foreach (var filter in pipeline)
+        {
+            filter(tokens);
+        }
+
+        return [.. tokens];
     }
 
     /// <summary>The tokenizer, and the filters that a built-in analyzer applies before any given ones.</summary>

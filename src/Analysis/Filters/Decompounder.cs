@@ -1,5 +1,3 @@
-using MiniMilvus.Core.Texts;
-
 namespace MiniMilvus.Analysis.Filters;
 
 /// <summary>
@@ -19,8 +17,12 @@ internal sealed class Decompounder
             : throw wordList.Unexpected("at least one word");
     }
 
-    public IEnumerable<TextToken> Filter(IEnumerable<TextToken> tokens) =>
-        tokens.SelectMany(token => Split(token.Text), (token, part) => token with { Text = part });
+    public void Filter(List<string> tokens)
+    {
+        var parts = tokens.SelectMany(Split).ToList();
+        tokens.Clear();
+        tokens.AddRange(parts);
+    }
 
     private List<string> Split(string token)
     {

@@ -2,11 +2,11 @@ using System.Text;
 using Lucene.Net.Analysis.Miscellaneous;
 using MiniMilvus.Analysis.Normalization;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Analysis.Filters;
 
-internal delegate IEnumerable<TextToken> TokenFilter(IEnumerable<TextToken> tokens);
+/// <summary>Changes, removes or splits the tokens of one word. The result is cached, so it must depend on nothing else.</summary>
+internal delegate void TokenFilter(List<string> tokens);
 
 /// <summary>The supported token filters.</summary>
 internal static class FilterTable
@@ -45,10 +45,21 @@ internal static class FilterTable
 
     private static TokenFilter Length(long bytesMax) => Keep(token => Encoding.UTF8.GetByteCount(token) <= bytesMax);
 
-    private static TokenFilter Keep(Func<string, bool> isKept) => tokens => tokens.Where(token => isKept(token.Text));
+    private static TokenFilter Keep(Func<string, bool> isKept)
+    {
+        Predicate<string> isRemoved = token => !isKept(token);
+        return tokens => tokens.RemoveAll(isRemoved);
+    }
 
-    private static TokenFilter Map(Func<string, string> map) =>
-        tokens => tokens.Select(token => token with { Text = map(token.Text) }).Where(token => token.Text.Length > 0);
+    private static TokenFilter Map(Func<string, string> map) => tokens =>
+    {
+        for (var i = 0; i < tokens.Count; i++)
+        {
+            tokens[i] = map(tokens[i]);
+        }
+
+        tokens.RemoveAll(token => token.Length == 0);
+    };
 
     private static bool HasPunctuation(string token) => token.EnumerateRunes().Any(r => Rune.IsPunctuation(r) || Rune.IsWhiteSpace(r));
 

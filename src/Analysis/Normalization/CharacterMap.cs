@@ -1,5 +1,4 @@
 using System.Text;
-using MiniMilvus.Analysis.Tokenizers;
 using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Analysis.Normalization;
@@ -8,56 +7,66 @@ namespace MiniMilvus.Analysis.Normalization;
 /// Rewrites a text one cluster (a character and its combining marks) at a time, so that offsets can be mapped back to the original.
 /// Thread-safe.
 /// </summary>
+/// <param name="name">Identifies the mapping in the <see cref="WordCache"/>.</param>
 /// <param name="rewriteAscii">The same mapping for ASCII text, without loading the Unicode table. Must preserve offsets.</param>
-internal sealed class CharacterMap(Func<string, string> rewrite, Func<string, string> rewriteAscii)
+internal sealed class CharacterMap(string name, Func<string, string> rewrite, Func<string, string> rewriteAscii)
 {
     /// <summary>Normalization sorts the marks of a cluster in quadratic time.</summary>
     private const int ClusterLengthMax = 32;
 
-    private readonly Lazy<string?[]> _cache = new(() => new string?[char.MaxValue + 1]);
+    private readonly Lazy<Character?[]> _characters = new(() => new Character?[char.MaxValue + 1]);
+    private readonly WordCache _clusters = new(name, cluster => [rewrite(cluster)]);
 
-    public string Apply(string text) => Ascii.IsValid(text) ? rewriteAscii(text) : Apply(text, origins: null);
+    public string Apply(string text) => Ascii.IsValid(text) ? rewriteAscii(text) : Rewrite(text).Text;
 
-    /// <summary>Tokenizes the rewritten text. The offsets of the tokens refer to the original.</summary>
-    public IEnumerable<TextToken> Tokenize(string text, Tokenizer tokenizer)
+    public RewrittenText Rewrite(string text)
     {
         if (Ascii.IsValid(text))
         {
-            return tokenizer(rewriteAscii(text));
+            return new RewrittenText(rewriteAscii(text), Origins: null);
         }
 
-        var origins = new List<(int Start, int End)>(text.Length);
-        return tokenizer(Apply(text, origins)).Select(token => token with
-        {
-            Start = origins[token.Start].Start,
-            Length = origins[token.Start + token.Length - 1].End - origins[token.Start].Start,
-        });
-    }
-
-    private string Apply(string text, List<(int Start, int End)>? origins)
-    {
         var result = new StringBuilder(text.Length);
+        List<(int Start, int End)>? origins = null;
         for (int start = 0, end = 0; start < text.Length; start = end)
         {
             do
             {
-                end += char.IsSurrogatePair(text, end) ? 2 : 1;
+                end += char.IsHighSurrogate(text[end]) && char.IsSurrogatePair(text, end) ? 2 : 1;
             }
-            while (end < text.Length && end - start < ClusterLengthMax && Rune.TryGetRuneAt(text, end, out var next) && IsAttached(next));
+            while (end < text.Length && end - start < ClusterLengthMax && IsAttached(text, end));
 
-            result.Append(end == start + 1 ? Rewrite(text[start]) : rewrite(text[start..end]));
+            var cluster = end == start + 1 ? Describe(text[start]).Rewritten : _clusters.TokensOf(text, start, end - start)[0];
+            if (origins is null && (end != start + 1 || cluster.Length != 1))
+            {
+                origins = new List<(int Start, int End)>(text.Length);
+                origins.AddRange(Enumerable.Range(0, start).Select(at => (at, at + 1)));
+            }
+
+            result.Append(cluster);
             while (origins?.Count < result.Length)
             {
                 origins.Add((start, end));
             }
         }
 
-        return result.ToString();
+        return new RewrittenText(result.ToString(), origins);
     }
 
-    private string Rewrite(char single) => _cache.Value[single] ??= rewrite(single.ToString());
+    private bool IsAttached(string text, int at) => char.IsSurrogate(text[at])
+        ? Rune.TryGetRuneAt(text, at, out var rune) && UnicodeTable.CombinesBackward(rune.Value)
+        : !char.IsAscii(text[at]) && Describe(text[at]).IsAttached;
 
-    /// <summary>The Thai and Lao vowel AA can be the second half of the vowel AM.</summary>
-    private bool IsAttached(Rune rune) => !rune.IsAscii && (rune.Value is 0x0E32 or 0x0EB2
-        || UnicodeTable.CombinesBackward(rune.Value) || (rune.IsBmp && Rewrite((char)rune.Value).Length == 0));
+    private Character Describe(char single) => _characters.Value[single] ??= Create(single);
+
+    private Character Create(char single)
+    {
+        var rewritten = rewrite(single.ToString());
+
+        // The Thai and Lao vowel AA can be the second half of the vowel AM.
+        return new Character(rewritten, single is '\u0E32' or '\u0EB2' || UnicodeTable.CombinesBackward(single) || rewritten.Length == 0);
+    }
+
+    /// <param name="IsAttached">Whether it belongs to the cluster of the character before it.</param>
+    private sealed record Character(string Rewritten, bool IsAttached);
 }

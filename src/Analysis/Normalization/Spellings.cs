@@ -6,10 +6,10 @@ namespace MiniMilvus.Analysis.Normalization;
 internal static partial class Spellings
 {
     /// <summary>Runs before every tokenizer: NFKC, without invisible characters and optional marks, with one form of each letter.</summary>
-    public static CharacterMap Normalized { get; } = new(Normalize, ascii => ascii);
+    public static CharacterMap Normalized { get; } = new(nameof(Normalized), Normalize, ascii => ascii);
 
     /// <summary>Full case folding. It also removes the distinctions that capitals lose: Greek accents and the dot of the i.</summary>
-    public static CharacterMap CaseFolded { get; } = new(FoldCase, ascii => ascii.ToLowerInvariant());
+    public static CharacterMap CaseFolded { get; } = new(nameof(CaseFolded), FoldCase, ascii => ascii.ToLowerInvariant());
 
     private static string Normalize(string cluster)
     {

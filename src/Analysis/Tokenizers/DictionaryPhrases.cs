@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.RegularExpressions;
 using MiniMilvus.Analysis.Normalization;
 using MiniMilvus.Core.Texts;
@@ -16,11 +15,11 @@ internal static partial class DictionaryPhrases
     /// Assigns positions that do not depend on spelling: one for each word, or for each character of a script without spaces, where words
     /// overlap. White space has none, and punctuation shares the position of the next word.
     /// </summary>
-    public static IEnumerable<TextToken> Renumber(string text, Tokenizer tokenizer)
+    public static IEnumerable<Word> Renumber(string text, Tokenizer tokenizer)
     {
         var tokens = tokenizer(text).ToList();
         var unitsBefore = new int[text.Length + 1];
-        foreach (var word in tokens.Where(token => !IsSpace(token) && !token.Text.EnumerateRunes().All(Rune.IsPunctuation)))
+        foreach (var word in tokens.Where(token => !IsSpace(token) && !CodePoints.ArePunctuation(token.In(text))))
         {
             unitsBefore[word.Start + 1] = 1;
         }
@@ -37,7 +36,7 @@ internal static partial class DictionaryPhrases
 
         return tokens.Select(token => token with { Position = IsSpace(token) ? TextToken.NoPosition : unitsBefore[token.Start] });
 
-        static bool IsSpace(TextToken token) => string.IsNullOrWhiteSpace(token.Text);
+        bool IsSpace(Word token) => token.In(text).IsWhiteSpace();
     }
 
     /// <summary>The prefix, a soft hyphen, is in no normalized token, so text_match never finds these terms.</summary>

@@ -36,7 +36,7 @@ internal static class GramTokenizer
 {
     private const char FirstUnspaced = '\u0E00', LastUnspaced = '\uFAFF';
 
-    public static IEnumerable<TextToken> Tokenize(string text, Grams grams) =>
+    public static IEnumerable<Word> Tokenize(string text, Grams grams) =>
         HasUnspaced(text) ? Split(text, grams) : WordSplitter.Standard(text);
 
     /// <summary>Phrases compare only the tokens of <see cref="Grams.Single"/>.</summary>
@@ -63,7 +63,7 @@ internal static class GramTokenizer
     }
 
     /// <summary>Each word of another script takes one position, and so does each character of a script without spaces.</summary>
-    private static IEnumerable<TextToken> Split(string text, Grams grams)
+    private static IEnumerable<Word> Split(string text, Grams grams)
     {
         var position = 0;
         var bounds = new List<int>();
@@ -79,8 +79,7 @@ internal static class GramTokenizer
                     var (shortest, longest) = LengthsAt(text, bounds, first, grams);
                     for (var length = shortest; length <= longest && first + length <= characters; length++)
                     {
-                        var gram = text[bounds[first]..bounds[first + length]];
-                        yield return new TextToken(gram, position + first, bounds[first], gram.Length, length);
+                        yield return new Word(position + first, bounds[first], bounds[first + length] - bounds[first], length);
                     }
                 }
 

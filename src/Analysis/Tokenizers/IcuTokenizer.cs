@@ -11,7 +11,7 @@ internal static class IcuTokenizer
 {
     private static readonly Lazy<IcuWordBreaks> s_breaks = new(() => new IcuWordBreaks());
 
-    public static IEnumerable<TextToken> Tokenize(string text)
+    public static IEnumerable<Word> Tokenize(string text)
     {
         var boundaries = s_breaks.Value.NewIterator();
         boundaries.SetText(text);
@@ -24,9 +24,8 @@ internal static class IcuTokenizer
                 continue;
             }
 
-            var word = text[start..end];
-            var characters = word.EnumerateRunes().Count();
-            yield return new TextToken(word, position, start, word.Length, characters);
+            var characters = CodePoints.Count(text.AsSpan(start..end));
+            yield return new Word(position, start, end - start, characters);
             (start, position) = (end, position + characters);
         }
     }

@@ -9,7 +9,9 @@ internal sealed class JiebaDictionary(JiebaDictionary? parent)
     private static readonly Lazy<JiebaDictionary> s_default = new(Load);
 
     // Prefixes of words are present with frequency 0, so a scan can stop at the first miss.
-    private readonly Dictionary<string, long> _frequencies = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, long>.AlternateLookup<ReadOnlySpan<char>> _frequencies =
+        new Dictionary<string, long>(StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();
+
     private readonly List<string> _withCapitals = [];
     private long _total = parent?._total ?? 0;
 
@@ -25,7 +27,13 @@ internal sealed class JiebaDictionary(JiebaDictionary? parent)
     /// <summary>Adds a word with a frequency just high enough to keep it in one piece.</summary>
     public void Add(string word)
     {
-        var logProbability = Segment(word).Sum(part => Math.Log(Math.Max(Frequency(part) ?? 1, 1)) - LogTotal);
+        var ends = Segment(word, keepsLettersTogether: false);
+        var logProbability = 0.0;
+        for (var start = 0; start < word.Length; start = ends[start])
+        {
+            logProbability += Math.Log(Math.Max(Frequency(word.AsSpan(start..ends[start])) ?? 1, 1)) - LogTotal;
+        }
+
         Set(word, Math.Max((long)Math.Exp(logProbability + LogTotal) + 1, Frequency(word) ?? 1));
     }
 
@@ -34,51 +42,55 @@ internal sealed class JiebaDictionary(JiebaDictionary? parent)
         word => Set(string.Concat(word.Select(c => char.IsAscii(c) ? char.ToLowerInvariant(c) : c)), parent._frequencies[word]));
 
     /// <summary>The sequence of words with the highest product of probabilities. An unknown character is a word of frequency 1.</summary>
-    /// <param name="isAllowed">Whether a dictionary word may have this start and end.</param>
-    public IEnumerable<string> Segment(string text, Func<int, int, bool>? isAllowed = null)
+    /// <param name="keepsLettersTogether">Whether a dictionary word must not start or end within a run of letters.</param>
+    /// <returns>For the start of each word, its end.</returns>
+    public int[] Segment(ReadOnlySpan<char> text, bool keepsLettersTogether)
     {
         var logTotal = LogTotal;
-        var best = new (double LogProbability, int WordEnd)[text.Length + 1];
+        var ends = new int[text.Length];
+        var logProbabilities = new double[text.Length + 1];
         for (var start = text.Length - 1; start >= 0; start--)
         {
-            for (var end = start + 1; end <= text.Length && Frequency(text.AsSpan(start..end)) is { } frequency; end++)
+            for (var end = start + 1; end <= text.Length && Frequency(text[start..end]) is { } frequency; end++)
             {
-                var candidate = Math.Log(frequency) - logTotal + best[end].LogProbability;
-                if (frequency > 0 && isAllowed?.Invoke(start, end) != false
-                    && (best[start].WordEnd == 0 || candidate >= best[start].LogProbability))
+                if (frequency <= 0 || (keepsLettersTogether && JiebaLetters.SplitsRun(text, start, end)))
                 {
-                    best[start] = (candidate, end);
+                    continue;
+                }
+
+                var candidate = Math.Log(frequency) - logTotal + logProbabilities[end];
+                if (ends[start] == 0 || candidate >= logProbabilities[start])
+                {
+                    logProbabilities[start] = candidate;
+                    ends[start] = end;
                 }
             }
 
-            if (best[start].WordEnd == 0)
+            if (ends[start] == 0)
             {
-                var end = start + (char.IsSurrogatePair(text, start) ? 2 : 1);
-                best[start] = (best[end].LogProbability - logTotal, end);
+                var isPair = start + 1 < text.Length && char.IsSurrogatePair(text[start], text[start + 1]);
+                ends[start] = start + (isPair ? 2 : 1);
+                logProbabilities[start] = logProbabilities[ends[start]] - logTotal;
             }
         }
 
-        for (var start = 0; start < text.Length; start = best[start].WordEnd)
-        {
-            yield return text[start..best[start].WordEnd];
-        }
+        return ends;
     }
 
     /// <summary>Null if no word starts with these characters.</summary>
     private long? Frequency(ReadOnlySpan<char> word)
     {
-        var isKnown = _frequencies.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(word, out var frequency);
+        var isKnown = _frequencies.TryGetValue(word, out var frequency);
         return frequency > 0 ? frequency : parent?.Frequency(word) ?? (isKnown ? 0 : null);
     }
 
     private void Set(string word, long frequency)
     {
         _total += frequency - (Frequency(word) ?? 0);
-        _frequencies[word] = frequency;
-        var prefixes = _frequencies.GetAlternateLookup<ReadOnlySpan<char>>();
+        _frequencies.Dictionary[word] = frequency;
         for (var length = 1; length < word.Length; length++)
         {
-            prefixes.TryAdd(word.AsSpan(0, length), 0);
+            _frequencies.TryAdd(word.AsSpan(0, length), 0);
         }
     }
 

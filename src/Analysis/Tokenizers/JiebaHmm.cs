@@ -21,7 +21,8 @@ internal sealed class JiebaHmm
 
     public static JiebaHmm Model => s_model.Value;
 
-    public IEnumerable<string> Segment(string text)
+    /// <summary>Appends the length of each word of the text.</summary>
+    public void Segment(ReadOnlySpan<char> text, List<int> lengths)
     {
         var best = new (double Probability, int Previous)[text.Length, StateNames.Length];
         for (var at = 0; at < text.Length; at++)
@@ -37,18 +38,18 @@ internal sealed class JiebaHmm
             }
         }
 
-        var words = new Stack<string>();
+        var firstWord = lengths.Count;
         var (_, label) = Max((best[text.Length - 1, End].Probability, End), (best[text.Length - 1, Single].Probability, Single));
         for (int at = text.Length - 1, end = text.Length; at >= 0; label = best[at--, label].Previous)
         {
             if (label is Begin or Single || at == 0)
             {
-                words.Push(text[at..end]);
+                lengths.Add(end - at);
                 end = at;
             }
         }
 
-        return words;
+        lengths.Reverse(firstWord, lengths.Count - firstWord);
     }
 
     private static (double, int) Max((double, int) a, (double, int) b) => a.CompareTo(b) > 0 ? a : b;

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.RegularExpressions;
 using MiniMilvus.Analysis.Normalization;
 using MiniMilvus.Core.Texts;
@@ -12,9 +11,6 @@ namespace MiniMilvus.Analysis.Tokenizers;
 internal sealed partial class JiebaTokenizer
 {
     private const string DefaultDictionary = "_default_";
-
-    // Hangul remains one token per syllable, because Korean attaches particles to its words.
-    private const string Letter = $@"[\p{{L}}\p{{M}}-[{DictionaryPhrases.Unspaced}\uAC00-\uD7AF]]";
 
     private readonly Lazy<JiebaDictionary> _dictionary;
     private readonly bool _isSearchMode;
@@ -54,84 +50,132 @@ internal sealed partial class JiebaTokenizer
         });
     }
 
-    public IEnumerable<TextToken> Tokenize(string text) => _ignoresCase
-        ? Spellings.CaseFolded.Tokenize(text, Split).Select(token => token with { Text = text.Substring(token.Start, token.Length) })
-        : Split(text);
+    public IEnumerable<Word> Tokenize(string text)
+    {
+        if (!_ignoresCase)
+        {
+            return Split(text);
+        }
 
-    private IEnumerable<TextToken> Split(string text)
+        var folded = Spellings.CaseFolded.Rewrite(text);
+        return folded.WithOriginalOffsets(Split(folded.Text));
+    }
+
+    private IEnumerable<Word> Split(string text)
     {
         var (start, position) = (0, 0);
-        foreach (var word in Split(text, Blocks(), Segment))
+        foreach (var wordLength in FindWords(text))
         {
             // Search mode also emits the dictionary words of two and three characters within a longer word.
-            for (var length = 2; _isSearchMode && length <= 3 && length < word.Length; length++)
+            for (var length = 2; _isSearchMode && length <= 3 && length < wordLength; length++)
             {
-                for (var at = 0; at + length <= word.Length; at++)
+                for (var at = 0; at + length <= wordLength; at++)
                 {
-                    if (_dictionary.Value.Contains(word.AsSpan(at, length)) && IsBoundary(word, at) && IsBoundary(word, at + length))
+                    if (IsInnerWord(text.AsSpan(start, wordLength), at, length))
                     {
-                        yield return new TextToken(word.Substring(at, length), position + at, start + at, length, length);
+                        yield return new Word(position + at, start + at, length, length);
                     }
                 }
             }
 
-            var characters = word.EnumerateRunes().Count();
-            yield return new TextToken(word, position, start, word.Length, characters);
-            (start, position) = (start + word.Length, position + characters);
+            var characters = CodePoints.Count(text.AsSpan(start, wordLength));
+            yield return new Word(position, start, wordLength, characters);
+            (start, position) = (start + wordLength, position + characters);
         }
     }
 
-    private List<string> Segment(string block)
+    private bool IsInnerWord(ReadOnlySpan<char> word, int at, int length) =>
+        _dictionary.Value.Contains(word.Slice(at, length)) && !(_keepsLettersTogether && JiebaLetters.SplitsRun(word, at, at + length));
+
+    /// <summary>The lengths of the words, which cover the text. Patterns are matched against a masked copy of it.</summary>
+    private List<int> FindWords(string text)
     {
-        var (words, singles) = (new List<string>(), new StringBuilder());
-        foreach (var word in _dictionary.Value.Segment(block, (start, end) => IsBoundary(block, start) && IsBoundary(block, end)))
+        var masked = _keepsLettersTogether ? JiebaLetters.Mask(text) : text;
+        var lengths = new List<int>(text.Length / 2);
+        foreach (var match in Blocks().EnumerateMatches(masked))
         {
-            var isSingle = word.Length == 1 || (word.Length == 2 && char.IsHighSurrogate(word[0]));
-            if (isSingle && (_usesHmm || char.IsAsciiLetterOrDigit(Masked(word)[0])))
+            var block = text.AsSpan(match.Index, match.Length);
+            if (block is [_] or "\r\n")
             {
-                singles.Append(word);
+                lengths.Add(block.Length);
+            }
+            else
+            {
+                Segment(block, masked.AsSpan(match.Index, match.Length), lengths);
+            }
+        }
+
+        return lengths;
+    }
+
+    private void Segment(ReadOnlySpan<char> block, ReadOnlySpan<char> masked, List<int> lengths)
+    {
+        var ends = _dictionary.Value.Segment(block, _keepsLettersTogether);
+        var firstSingle = 0;
+        for (var start = 0; start < block.Length; start = ends[start])
+        {
+            var length = ends[start] - start;
+            var isSingle = length == 1 || (length == 2 && char.IsHighSurrogate(block[start]));
+            if (isSingle && (_usesHmm || char.IsAsciiLetterOrDigit(masked[start])))
+            {
                 continue;
             }
 
-            words.AddRange([.. Join(singles.ToString()), word]);
-            singles.Clear();
+            Join(block[firstSingle..start], masked[firstSingle..start], lengths);
+            lengths.Add(length);
+            firstSingle = ends[start];
         }
 
-        words.AddRange(Join(singles.ToString()));
-        return words;
+        Join(block[firstSingle..], masked[firstSingle..], lengths);
     }
 
     /// <summary>Forms words from a run of characters that the dictionary left single.</summary>
-    private IEnumerable<string> Join(string singles) =>
-        singles.Length == 0 ? []
-        : !_usesHmm ? [singles]
-        : _dictionary.Value.Contains(singles) ? singles.EnumerateRunes().Select(rune => rune.ToString())
-        : Split(singles, _keepsLettersTogether ? RunsSplitAtDashes() : Runs(), han => JiebaHmm.Model.Segment(han));
+    private void Join(ReadOnlySpan<char> singles, ReadOnlySpan<char> masked, List<int> lengths)
+    {
+        if (singles.IsEmpty)
+        {
+            return;
+        }
 
-    /// <summary>Splits a text into the matches of a pattern, and segments those that match its group.</summary>
-    private IEnumerable<string> Split(string text, Regex pattern, Func<string, IEnumerable<string>> segment) => pattern
-        .Matches(Masked(text)).Select(match => (Text: text.Substring(match.Index, match.Length), IsGroup: match.Groups[1].Success))
-        .SelectMany(part => part.IsGroup ? segment(part.Text) : [part.Text]);
+        if (!_usesHmm || singles.Length == 1)
+        {
+            lengths.Add(singles.Length);
+            return;
+        }
 
-    /// <summary>Lets the rules for ASCII letters apply to every alphabet.</summary>
-    private string Masked(string text) => _keepsLettersTogether && !Ascii.IsValid(text) ? AnyLetter().Replace(text, "a") : text;
+        if (_dictionary.Value.Contains(singles))
+        {
+            foreach (var rune in singles.EnumerateRunes())
+            {
+                lengths.Add(rune.Utf16SequenceLength);
+            }
 
-    private bool IsBoundary(string text, int at) =>
-        !_keepsLettersTogether || at == 0 || at == text.Length || AnyLetter().Count(text.AsSpan(at - 1, 2)) < 2;
+            return;
+        }
 
-    [GeneratedRegex(Letter)]
-    private static partial Regex AnyLetter();
+        foreach (var run in (_keepsLettersTogether ? RunsSplitAtDashes() : Runs()).EnumerateMatches(masked))
+        {
+            if (masked[run.Index] is >= '\u4E00' and <= '\u9FD5')
+            {
+                JiebaHmm.Model.Segment(singles.Slice(run.Index, run.Length), lengths);
+            }
+            else
+            {
+                lengths.Add(run.Length);
+            }
+        }
+    }
 
     /// <summary>A block of Chinese characters and ASCII words, or any other single character.</summary>
-    [GeneratedRegex(@"(?<block>(?>[\u3400-\u4DBF\u4E00-\u9FFF\uF900-\uFAFFa-zA-Z0-9+#&._%-]+|[\uD840-\uD87E][\uDC00-\uDFFF])+)"
+    [GeneratedRegex(@"(?>[\u3400-\u4DBF\u4E00-\u9FFF\uF900-\uFAFFa-zA-Z0-9+#&._%-]+|[\uD840-\uD87E][\uDC00-\uDFFF])+"
         + @"|\r\n|[\uD800-\uDBFF][\uDC00-\uDFFF]|.", RegexOptions.Singleline)]
     private static partial Regex Blocks();
 
     /// <summary>Chinese characters, an ASCII word or number such as <c>v2.5</c> or <c>30%</c>, or what lies between them.</summary>
-    [GeneratedRegex(@"(?<han>[\u4E00-\u9FD5]+)|[a-zA-Z0-9]+(?:[^\u4E00-\u9FD5][0-9]+)?%?|[^\u4E00-\u9FD5a-zA-Z0-9]+")]
+    [GeneratedRegex(@"[\u4E00-\u9FD5]+|[a-zA-Z0-9]+(?:[^\u4E00-\u9FD5][0-9]+)?%?|[^\u4E00-\u9FD5a-zA-Z0-9]+")]
     private static partial Regex Runs();
 
     /// <summary>Only a point joins a number, so <c>COVID-19</c> and <c>1990-2000</c> are found by each part.</summary>
-    [GeneratedRegex(@"(?<han>[\u4E00-\u9FD5]+)|[a-zA-Z0-9]+(?:\.[0-9]+)?%?|[^\u4E00-\u9FD5a-zA-Z0-9]+")]
+    [GeneratedRegex(@"[\u4E00-\u9FD5]+|[a-zA-Z0-9]+(?:\.[0-9]+)?%?|[^\u4E00-\u9FD5a-zA-Z0-9]+")]
     private static partial Regex RunsSplitAtDashes();
 }

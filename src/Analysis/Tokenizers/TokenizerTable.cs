@@ -3,7 +3,7 @@ using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Analysis.Tokenizers;
 
-internal delegate IEnumerable<TextToken> Tokenizer(string text);
+internal delegate IEnumerable<Word> Tokenizer(string text);
 
 /// <summary>The supported tokenizers.</summary>
 internal static class TokenizerTable
@@ -11,7 +11,7 @@ internal static class TokenizerTable
     public static ComponentTable<Tokenizer> Components { get; } = new(
         "tokenizer",
         new("standard", [], (_, _) => WordSplitter.Standard),
-        new("whitespace", [], (_, _) => text => WordSplitter.At(text, rune => rune.Value is ' ' or '\t' or '\n' or '\f' or '\r')),
+        new("whitespace", [], (_, _) => text => WordSplitter.At(text, character => character is ' ' or '\t' or '\n' or '\f' or '\r')),
         new("icu", [], (_, context) => ByDictionary(context, IcuTokenizer.Tokenize)) { Package = OptionalPackage.Languages },
         // Milvus's test suite requires this tokenizer to accept options that Milvus does not define.
         new("jieba", ["dict", "mode", "hmm"], (options, context) => ByDictionary(context, new JiebaTokenizer(options, context).Tokenize))

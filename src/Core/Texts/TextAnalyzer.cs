@@ -31,6 +31,9 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     /// <summary>Whether the tokens of ASCII text are exactly its runs of letters and digits, in lowercase.</summary>
     internal bool IsStandard { get; init; }
 
+    /// <summary>The <see cref="TokenCounts.Hash"/> of each token of a text. An analyzer sets this if it has them cached.</summary>
+    internal Func<string, List<uint>> Hashes { get => field ?? HashEachToken; init; }
+
     public IEnumerable<TextToken> Analyze(string text) => analyze(text);
 
     public IEnumerable<string> Tokens(string text) => analyze(text).Select(t => t.Text);
@@ -41,4 +44,6 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     /// <summary>The tokens with their positions and their offsets in the text.</summary>
     public IEnumerable<(string Token, int Word, int Start, int Length)> Spans(string text) =>
         analyze(text).Select(t => (t.Text, t.Position, t.Start, t.Length));
+
+    private List<uint> HashEachToken(string text) => [.. analyze(text).Select(t => TokenCounts.Hash(t.Text))];
 }

@@ -11,7 +11,7 @@ public static class TokenCounts
 
     public static ReadOnlyMemory<byte> Of(TextAnalyzer analyzer, string text)
     {
-        var hashes = analyzer.IsStandard && Ascii.IsValid(text) ? HashAsciiWords(text) : analyzer.Tokens(text).Select(Hash).ToList();
+        var hashes = analyzer.IsStandard && Ascii.IsValid(text) ? HashAsciiWords(text) : analyzer.Hashes(text);
         hashes.Sort();
         var counts = new List<SparseElement>(hashes.Count);
         for (int first = 0, end = 1; end <= hashes.Count; end++)
@@ -30,6 +30,22 @@ public static class TokenCounts
     public static uint Hash(string token)
     {
         var hash = FnvOffset;
+        foreach (var character in token)
+        {
+            if (!char.IsAscii(character))
+            {
+                return HashUtf8(token);
+            }
+
+            hash = (hash ^ character) * FnvPrime;
+        }
+
+        return ToIndex(hash);
+    }
+
+    private static uint HashUtf8(string token)
+    {
+        var hash = FnvOffset;
         Span<byte> buffer = stackalloc byte[64];
         foreach (var b in Encoding.UTF8.TryGetBytes(token, buffer, out var length) ? buffer[..length] : Encoding.UTF8.GetBytes(token))
         {
@@ -39,7 +55,7 @@ public static class TokenCounts
         return ToIndex(hash);
     }
 
-    /// <summary>Avoids a string and several enumerators per token, which dominate the cost of an insert.</summary>
+    /// <summary>Hashes the words in place, which is cheaper than looking them up in the <see cref="WordCache"/>.</summary>
     private static List<uint> HashAsciiWords(string text)
     {
         var hashes = new List<uint>(text.Length / 4);

@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.Text;
 using System.Text.Json;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
@@ -22,9 +21,11 @@ internal sealed class Version1Analyzer
 
     private readonly bool _splitsAtWhitespace;
     private readonly List<Func<string, string?>> _filters = [];
+    private readonly WordCache _words;
 
     private Version1Analyzer(JsonElement given, string field)
     {
+        _words = new WordCache($"{AnalyzerVersions.First} {given.GetRawText()}", Filter);
         switch (Text(given, "type"))
         {
             case "standard" or null when !given.TryGetProperty("tokenizer", out _):
@@ -66,21 +67,18 @@ internal sealed class Version1Analyzer
         }
     }
 
-    public IEnumerable<TextToken> Analyze(string text)
-    {
-        foreach (var word in _splitsAtWhitespace ? WordSplitter.At(text, Rune.IsWhiteSpace) : WordSplitter.Standard(text))
-        {
-            string? token = word.Text;
-            foreach (var filter in _filters)
-            {
-                token = token is null ? null : filter(token);
-            }
+    public IEnumerable<TextToken> Analyze(string text) =>
+        _words.TokensOf(text, _splitsAtWhitespace ? WordSplitter.At(text, char.IsWhiteSpace) : WordSplitter.Standard(text));
 
-            if (!string.IsNullOrEmpty(token))
-            {
-                yield return word with { Text = token };
-            }
+    private string[] Filter(string word)
+    {
+        string? token = word;
+        foreach (var filter in _filters)
+        {
+            token = token is null ? null : filter(token);
         }
+
+        return string.IsNullOrEmpty(token) ? [] : [token];
     }
 
     private void AddFilter(JsonElement filter, string field)
