@@ -11,20 +11,20 @@ namespace MiniMilvus.Index.Distances;
 /// </summary>
 public sealed class VectorListQuery
 {
-    private const int StackAllocVectorsMax = 256;
+    private const int StackAllocVectorsMax = 256, CacheLineBytes = 64;
     private readonly VectorSpace _space;
-    private readonly float[] _vectors;
+    private readonly ArraySegment<float> _vectors;
 
     /// <param name="vectors">The query vectors, concatenated.</param>
     public VectorListQuery(VectorSpace space, ReadOnlySpan<float> vectors)
     {
-        (_space, _vectors) = (space, new float[vectors.Length]);
+        (_space, _vectors) = (space, AllocateAligned(vectors.Length));
         for (int at = 0; at < vectors.Length; at += space.Dimension)
             space.Prepare(vectors.Slice(at, space.Dimension), _vectors.AsSpan(at, space.Dimension));
     }
 
     /// <summary>How many vectors the query has.</summary>
-    public int Count => _vectors.Length / _space.Dimension;
+    public int Count => _vectors.Count / _space.Dimension;
 
     /// <summary>Returns the MaxSim score of one row, given the row's vectors concatenated. NaN if the row has no vectors.</summary>
     public float MaxSim(ReadOnlySpan<float> list)
@@ -44,11 +44,21 @@ public sealed class VectorListQuery
         return list.IsEmpty ? float.NaN : _space.Score(sum);
     }
 
+    /// <summary>Loads that span two cache lines slow the kernel. If the garbage collector moves the array, only speed is lost.</summary>
+    private static unsafe ArraySegment<float> AllocateAligned(int length)
+    {
+        var array = new float[length + (CacheLineBytes / sizeof(float))];
+        fixed (float* start = array)
+        {
+            return new ArraySegment<float>(array, (int)(-(nint)start & (CacheLineBytes - 1)) / sizeof(float), length);
+        }
+    }
+
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void FindMinDistances<TMetric>(ReadOnlySpan<float> list, Span<Vector128<float>> nearest) where TMetric : struct, IMetric
     {
         int dimension = _space.Dimension, end = list.Length / dimension, row = 0;
-        ref readonly float query = ref MemoryMarshal.GetArrayDataReference(_vectors);
+        ref readonly float query = ref MemoryMarshal.GetReference(_vectors.AsSpan());
         for (; row + 4 <= end; row += 4)
         {
             ReadOnlySpan<float> a = list.Slice(row * dimension, dimension), b = list.Slice((row + 1) * dimension, dimension);
