@@ -32,8 +32,9 @@ internal static class FloatArrayReader
     private const double Margin = 1e-14;
 
     /// <summary>
-    /// Returns false for anything but a well-formed array of numbers, and also if it is empty or has a number with more than about 30
-    /// digits or an exponent of three. The caller then uses a <see cref="Utf8JsonReader"/>, which accepts it or says what is wrong.
+    /// Returns false for anything but a well-formed array of numbers. It may also do so if the array is empty, or has a number with more
+    /// than about 30 digits or an exponent of three. The caller then uses a <see cref="Utf8JsonReader"/>, which accepts the text or says
+    /// what is wrong.
     /// </summary>
     /// <param name="json">Begins with the array. Any text may follow.</param>
     /// <param name="values">Receives as many numbers as fit. The others are only checked and counted.</param>
@@ -52,6 +53,14 @@ internal static class FloatArrayReader
         var at = 0;
         do
         {
+            var commas = found < values.Length ? 0 : PlainNumbers.FindCommas(json[(at + 1)..]);
+            if (commas != 0)
+            {
+                found += BitOperations.PopCount(commas);
+                at += 1 + BitOperations.Log2(commas);
+                continue;
+            }
+
             at = SkipSpaces(json, at + 1);
             var rest = json[at..];
             var window = (rest.Length >= WindowBytes ? rest : Pad(rest, padded))[..WindowBytes];
@@ -117,9 +126,9 @@ internal static class FloatArrayReader
 
         if (text[at] == '.')
         {
-            var others = Vector256.GreaterThan(Vector256.Create(text) - Vector256.Create((byte)'0'), Vector256.Create((byte)9));
+            var others = ~PlainNumbers.AreDigits(Vector256.Create(text)).ExtractMostSignificantBits();
             number.DecimalsStart = ++at;
-            number.Decimals = BitOperations.TrailingZeroCount((others.ExtractMostSignificantBits() | (1u << DigitsEndMax)) >> at);
+            number.Decimals = BitOperations.TrailingZeroCount((others | (1u << DigitsEndMax)) >> at);
             if (number.Decimals == 0)
             {
                 return false;

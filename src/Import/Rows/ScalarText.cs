@@ -113,8 +113,10 @@ internal static class ScalarText
         {
             var floats = new FloatArray();
             UnsafeCollectionOperations.SetCount(floats.Data, count);
-            _ = FloatArrayReader.TryRead(elements, UnsafeCollectionOperations.AsSpan(floats.Data), out _, out _);
-            return new ScalarField { FloatData = floats };
+            if (FloatArrayReader.TryRead(elements, UnsafeCollectionOperations.AsSpan(floats.Data), out _, out _))
+            {
+                return new ScalarField { FloatData = floats };
+            }
         }
 
         var array = new ScalarField();

@@ -15,6 +15,7 @@ public sealed class FloatArrayTests
     private const int Arrays = 2000;
 
     private static readonly string[] s_separators = [",", ", ", " ,\r\n\t"];
+    private static readonly string[] s_numbers = ["0", "10", "-7", "-0.25", "100.001", "0.012345678901234567"];
 
     [Theory]
     [InlineData("R")]
@@ -69,7 +70,9 @@ public sealed class FloatArrayTests
         var accepted = 0;
         for (var i = 0; i < Arrays * 10; i++)
         {
-            var text = new StringBuilder("[-0.25, 10,1.5e-7,0.012345678901234567]");
+            var numbers = Enumerable.Range(0, random.Next(2, 30)).Select(_ => s_numbers[random.Next(s_numbers.Length)]);
+            var text = new StringBuilder($"[{string.Join(s_separators[random.Next(2)], numbers)}]");
+            text.Insert(1, i % 2 == 0 ? "1.5e-7," : "").Append(",1,2");
             for (var edits = random.Next(1, 4); edits > 0; edits--)
             {
                 var at = random.Next(text.Length);
@@ -78,7 +81,13 @@ public sealed class FloatArrayTests
             }
 
             var json = Encoding.UTF8.GetBytes(text.ToString());
-            if (FloatArrayReader.TryRead(json, [], out _, out _))
+            if (FloatArrayReader.TryRead(json, [], out var count, out var length))
+            {
+                var expected = ReadByRuntime(json, out var expectedLength);
+                Assert.Equal((expected.Count, expectedLength), (count, length));
+            }
+
+            if (FloatArrayReader.TryRead(json, new float[json.Length], out _, out _))
             {
                 AssertReads(json);
                 accepted++;
@@ -86,6 +95,17 @@ public sealed class FloatArrayTests
         }
 
         Assert.InRange(accepted, Arrays, Arrays * 9);
+    }
+
+    [Fact]
+    public void Array_field_keeps_a_number_that_is_too_long_for_the_reader()
+    {
+        var json = Encoding.UTF8.GetBytes($"[0.{new string('3', 40)},{string.Join(',', Enumerable.Repeat(1, 40))}]");
+        var column = new ScalarField();
+
+        ScalarText.Add(column, DataType.Array, DataType.Float, json);
+
+        Assert.Equal(ReadByRuntime(json, out _), column.ArrayData.Data[0].FloatData.Data.ToList());
     }
 
     [Fact]
@@ -139,7 +159,7 @@ public sealed class FloatArrayTests
         AssertReads(Encoding.UTF8.GetBytes($"[{text}]{new string('7', random.Next(60))}"));
     }
 
-    private static void AssertReads(byte[] json)
+    private static List<float> ReadByRuntime(byte[] json, out int length)
     {
         var expected = new List<float>();
         var reader = JsonText.Begin(json);
@@ -148,10 +168,20 @@ public sealed class FloatArrayTests
             expected.Add(reader.GetSingle());
         }
 
+        length = (int)reader.BytesConsumed;
+        return expected;
+    }
+
+    private static void AssertReads(byte[] json)
+    {
+        var expected = ReadByRuntime(json, out var expectedLength);
         var values = new float[expected.Count];
         Assert.True(FloatArrayReader.TryRead(json, values, out var count, out var length), Encoding.UTF8.GetString(json));
-        Assert.Equal((expected.Count, (int)reader.BytesConsumed), (count, length));
+        Assert.Equal((expected.Count, expectedLength), (count, length));
         Assert.Equal(Bits(expected), Bits(values));
+
+        Assert.True(FloatArrayReader.TryRead(json, [], out var checkedCount, out var checkedLength));
+        Assert.Equal((count, length), (checkedCount, checkedLength));
     }
 
     private static void AssertWrites(float[] values)
