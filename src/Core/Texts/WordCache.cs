@@ -82,7 +82,8 @@ internal sealed class WordCache
         return hashes;
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    // Before it is optimized, each vector operation is a call, which would slow the first inserts of a process.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private Entry? Find(string text, int start, int length, out uint hash)
     {
         var prefix = PrefixOf(text.AsSpan(start), length);
