@@ -102,5 +102,5 @@ public sealed class DocumentTests
     }
 
     private static IndexedValue KeyOf(string name) =>
-        ColumnPredicate.Compile(FilterExpression.Parse($"{name} == 1", World.Schema)!).Keys[0];
+        ColumnPredicate.Compile(FilterExpression.Parse($"{name} > 1", World.Schema)!).Keys[0];
 }
