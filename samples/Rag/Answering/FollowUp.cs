@@ -5,12 +5,12 @@ using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Answering;
 
-// A question is searched by itself, and together with the subject of the last question that stood alone. It is a follow-up only if the
+// A question is searched alone, and together with the subject of the last question that stood alone. It is a follow-up only if the
 // second search is clearly better. No language model is needed:
 //
 //   question                       searched as                              why
 //   How long is the sabbatical?    the same                                 "sabbatical" heads its answer, and becomes the subject
-//   How often can I take it?       How often can I take it? (sabbatical)    by itself, it finds nothing as similar
+//   How often can I take it?       How often can I take it? (sabbatical)    alone, it finds nothing as similar
 //   Who approves the request?      either                                   a passage about the subject must have its words too
 //   What is this?                  the same                                 a heading asks just that
 //   When is the office in Ghent    the same                                 it names its own subject
@@ -33,7 +33,7 @@ internal static partial class FollowUp
     /// <summary>The gain in cosine similarity that makes a search clearly better.</summary>
     private const double GainMin = 0.05;
 
-    /// <summary>Deducted from a passage that a question with a pronoun finds by itself, because it may be about anything.</summary>
+    /// <summary>Deducted from a passage that a question with a pronoun finds alone, because it may be about anything.</summary>
     private const double PronounPenalty = 0.2;
 
     /// <summary>Stands in for a similarity that the model cannot measure. Only a heading that repeats the question beats it.</summary>
