@@ -5,7 +5,7 @@ using YamlDotNet.RepresentationModel;
 
 namespace MiniMilvus.Freshness.Runbooks;
 
-/// <summary>Reads the runbook format of big-ann-benchmarks, with the additions that docs/runbooks.md describes.</summary>
+/// <summary>Reads the runbook format of big-ann-benchmarks, with the additions that runbooks.md describes.</summary>
 internal static class RunbookFile
 {
     private const int KeyMax = 1_000_000_000, SecondsMax = 3600;
