@@ -1,6 +1,6 @@
 namespace MiniMilvus.Contracts;
 
-/// <summary>The protocol of idempotent writes (docs/idempotency.md).</summary>
+/// <summary>The protocol of idempotent writes (docs/keep-in-sync.md).</summary>
 public static class IdempotencyHeaders
 {
     /// <summary>The gRPC metadata, and HTTP header, that carries a request's idempotency key, as in Milvus.</summary>
