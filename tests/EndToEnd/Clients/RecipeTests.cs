@@ -12,7 +12,7 @@ public sealed class RecipeTests : IAsyncLifetime
     private const long FirstKey = 1L << 60;
 
     private readonly ManualShell _shell = new() { Variables = { ["MILVUS_TOKEN"] = "root:A long password" } };
-    private readonly List<string> _undo = ManualShell.Blocks("docs/operating/undo.md"), _recipes = ManualShell.Blocks("docs/recipes.md");
+    private readonly List<string> _undo = ManualShell.Blocks("docs/snapshots.md"), _recipes = ManualShell.Blocks("docs/recipes.md");
 
     private static IEnumerable<string> Original =>
         Enumerable.Range(0, Rows).Select(i => $"{FirstKey + i} {(i % 2 == 0 ? "_default" : "old")}");
