@@ -1,6 +1,6 @@
 namespace MiniMilvus.EndToEnd;
 
-/// <summary>The tutorial and the recipes of the manual, against a server process.</summary>
+/// <summary>The tutorial, the tour and the recipes of the manual, against a server process.</summary>
 public sealed class ManualTests
 {
     private const string Tutorial = "docs/tutorial.md", Programs = "samples/Tutorial/README.md";
@@ -29,6 +29,13 @@ public sealed class ManualTests
         var built = ServerProcess.Assembly.Replace("src/Host", "samples/Tutorial").Replace("minimilvus.dll", "MiniMilvus.Tutorial.dll");
         await using var shell = new ManualShell();
         await RunAcrossKillAsync(shell, Blocks(Programs, Run).ConvertAll(block => block.Replace(Run, $"dotnet \"{built}\"")));
+    }
+
+    [ToolFact("sh", "curl")]
+    public async Task Tour_of_one_row_runs_as_printed()
+    {
+        await using var shell = new ManualShell();
+        await shell.RunAsync(ManualShell.Blocks("docs/tour/0-one-row.md"));
     }
 
     [ToolFact("sh", "curl")]
