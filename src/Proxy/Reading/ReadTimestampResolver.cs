@@ -95,7 +95,7 @@ internal sealed class ReadTimestampResolver(
         ConsistencyRequest request, CollectionRecord collection, Func<ReadSnapshot, ValueTask<T>> read, CancellationToken ct) =>
         await ReadAsync(request, collection, await ResolveAsync(request, collection, ct), read, ct);
 
-    /// <summary>Runs all reads of a request on one snapshot, at or above its floor (Q1). No other place repeats a request.</summary>
+    /// <summary>Runs all reads of a request on one snapshot, at or above its floor (Q1).</summary>
     /// <param name="guarantee">The result of <see cref="ResolveAsync"/>.</param>
     public async ValueTask<T> ReadAsync<T>(ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee,
         Func<ReadSnapshot, ValueTask<T>> read, CancellationToken ct)
