@@ -75,9 +75,9 @@ public sealed class DocumentTests
 
     /// <summary>Double is a type like others: whatever names it would have to name a new one.</summary>
     [Fact]
-    public void Only_what_the_architecture_names_tells_field_types_apart()
+    public void Only_files_that_the_recipe_names_tell_field_types_apart()
     {
-        var map = Repository.Read("ARCHITECTURE.md");
+        var map = Repository.Read("CONTRIBUTING.md");
         var files = Repository.Sources("src")
             .Where(f => Regex.IsMatch(Repository.Read(f), @"\bDataType\.Double\b|\bScalarColumn<double>"))
             .ToList();
@@ -86,7 +86,7 @@ public sealed class DocumentTests
             files.Where(f => !f.StartsWith("src/Core/Rows/", StringComparison.Ordinal)
                 && !f.StartsWith("src/Index/Filters/", StringComparison.Ordinal)
                 && !map.Contains($"({f})", StringComparison.Ordinal)),
-            "A new field type would touch, and ARCHITECTURE.md does not say so:");
+            "A new field type would touch, and CONTRIBUTING.md does not say so:");
     }
 
     [Fact]
