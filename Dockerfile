@@ -14,7 +14,7 @@ FROM mcr.microsoft.com/dotnet/runtime-deps:11.0
 # Testcontainers and Milvus's own compose files use curl as the health check.
 RUN apt-get update && apt-get install -y --no-install-recommends curl && rm -rf /var/lib/apt/lists/*
 WORKDIR /app
-# Else the server may start twice to set it (docs/operating/running.md).
+# Else the server may start twice to set it (src/Host/README.md).
 ENV DOTNET_GCgen0size=1000000
 COPY --from=build /app .
 COPY --chmod=755 docker-entrypoint.sh docker-healthcheck.sh ./

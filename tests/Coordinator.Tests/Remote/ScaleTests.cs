@@ -11,7 +11,7 @@ namespace MiniMilvus.Coordinator.Tests.Remote;
 /// <summary>
 /// Counts the coordinator's messages in one simulated second of a busy cluster. The coordinator, its services, the remote clients and the
 /// catalog views are production code. The roles are replaced by the calls that they make at their default intervals.
-/// docs/operating/capacity.md quotes the results.
+/// docs/internals/scale.md quotes the results.
 /// </summary>
 public sealed class ScaleTests(ITestOutputHelper output)
 {
