@@ -17,6 +17,9 @@ internal sealed class CharacterMap(string name, Func<string, string> rewrite, Fu
     private readonly Lazy<Character?[]> _characters = new(() => new Character?[char.MaxValue + 1]);
     private readonly WordCache _clusters = new(name, cluster => [rewrite(cluster)]);
 
+    /// <summary>For each character that is known to map to one character, that character. Otherwise 0.</summary>
+    private readonly Lazy<char[]> _replacements = new(() => new char[char.MaxValue + 1]);
+
     public string Apply(string text) => Ascii.IsValid(text) ? rewriteAscii(text) : Rewrite(text).Text;
 
     public RewrittenText Rewrite(string text)
@@ -24,6 +27,11 @@ internal sealed class CharacterMap(string name, Func<string, string> rewrite, Fu
         if (Ascii.IsValid(text))
         {
             return new RewrittenText(rewriteAscii(text), Origins: null);
+        }
+
+        if (RewriteOneToOne(text) is { } rewritten)
+        {
+            return new RewrittenText(rewritten, Origins: null);
         }
 
         var result = new StringBuilder(text.Length);
@@ -51,6 +59,35 @@ internal sealed class CharacterMap(string name, Func<string, string> rewrite, Fu
         }
 
         return new RewrittenText(result.ToString(), origins);
+    }
+
+    /// <summary>Null unless each character is a cluster and maps to one character, as in most texts.</summary>
+    private string? RewriteOneToOne(string text)
+    {
+        var replacements = _replacements.Value;
+        var isChanged = false;
+        foreach (var character in text)
+        {
+            if (replacements[character] == 0)
+            {
+                if (char.IsSurrogate(character) || Describe(character) is not { IsAttached: false, Rewritten: [var replacement] })
+                {
+                    return null;
+                }
+
+                replacements[character] = replacement;
+            }
+
+            isChanged |= replacements[character] != character;
+        }
+
+        return !isChanged ? text : string.Create(text.Length, (text, replacements), static (result, state) =>
+        {
+            for (var at = 0; at < result.Length; at++)
+            {
+                result[at] = state.replacements[state.text[at]];
+            }
+        });
     }
 
     private bool IsAttached(string text, int at) => char.IsSurrogate(text[at])
