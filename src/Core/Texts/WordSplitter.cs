@@ -1,4 +1,8 @@
 using System.Globalization;
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
 using System.Text;
 
 namespace MiniMilvus.Core.Texts;
@@ -6,8 +10,10 @@ namespace MiniMilvus.Core.Texts;
 /// <summary>Tokenizers that split at separator characters. Shared by all analyzer versions, so their output must not change.</summary>
 internal static class WordSplitter
 {
+    private const int BlockLength = 64;
+
     /// <summary>Runs of letters and digits. Combining marks, such as accents and Indic vowel signs, stay with their letter.</summary>
-    public static IEnumerable<Word> Standard(string text) => Split(text, EndOfLetters);
+    public static IEnumerable<Word> Standard(string text) => Ascii.IsValid(text) ? SplitAscii(text) : Split(text, EndOfLetters);
 
     public static IEnumerable<Word> At(string text, Func<char, bool> isSeparator) =>
         Split(text, (_, start) => NextSeparator(text, start, isSeparator));
@@ -27,6 +33,54 @@ internal static class WordSplitter
 
             start = end + 1;
         }
+    }
+
+    /// <summary>Finds the ends of words in bitmaps, because a loop over the characters would mispredict a branch for every word.</summary>
+    private static IEnumerable<Word> SplitAscii(string text)
+    {
+        var position = 0;
+        var start = -1;
+        for (var block = 0; block <= text.Length; block += BlockLength)
+        {
+            var letters = LettersAndDigitsOf(text.AsSpan(block));
+            var lettersBefore = (letters << 1) | (start < 0 ? 0UL : 1UL);
+            for (var edges = letters ^ lettersBefore; edges != 0; edges &= edges - 1)
+            {
+                var edge = block + BitOperations.TrailingZeroCount(edges);
+                if (start < 0)
+                {
+                    start = edge;
+                    continue;
+                }
+
+                yield return new Word(position++, start, edge - start);
+                start = -1;
+            }
+        }
+    }
+
+    /// <summary>A bit for each character of the first block of an ASCII text.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static ulong LettersAndDigitsOf(ReadOnlySpan<char> text)
+    {
+        var length = Math.Min(text.Length, BlockLength);
+        var bits = 0UL;
+        var at = 0;
+        for (; at + Vector128<ushort>.Count <= length; at += Vector128<ushort>.Count)
+        {
+            var characters = Vector128.Create(MemoryMarshal.Cast<char, ushort>(text[at..]));
+            var lowercase = characters | Vector128.Create((ushort)0x20);
+            var letters = Vector128.LessThan(lowercase - Vector128.Create((ushort)'a'), Vector128.Create((ushort)26));
+            var digits = Vector128.LessThan(characters - Vector128.Create((ushort)'0'), Vector128.Create((ushort)10));
+            bits |= (ulong)(letters | digits).ExtractMostSignificantBits() << at;
+        }
+
+        for (; at < length; at++)
+        {
+            bits |= (char.IsAsciiLetterOrDigit(text[at]) ? 1UL : 0UL) << at;
+        }
+
+        return bits;
     }
 
     private static int NextSeparator(string text, int at, Func<char, bool> isSeparator)
