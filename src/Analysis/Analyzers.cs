@@ -39,16 +39,17 @@ internal static class Analyzers
             throw options.Unexpected($"at most {FiltersMax} filters");
         }
 
-        var cache = new WordCache($"{version} {options.Json}", word => Filter(word, pipeline));
+        var definition = $"{version} {options.Json}";
+        var cache = new WordCache(definition, word => Filter(word, pipeline));
         var isStandard = tokenizer.IsText && tokenizer.AsText() == "standard" && pipeline.Count == 1 && context.IgnoresCase;
         if (version >= AnalyzerVersions.Fourth && options.Find("type") is null && options.Find("tokenizer") is null)
         {
             var all = ByGrams(Grams.All);
             return new TextAnalyzer(all.Analyze)
             {
-                Hashes = all.Hashes,
+                Feed = all.Feed,
                 IsStandard = isStandard,
-                ForIndexing = new TextAnalyzer(text => all.Analyze(text).Select(GramTokenizer.WithPhrasePosition)),
+                ForIndexing = With(GramTokenizer.TokenizeForIndexing),
                 ForRanking = ByGrams(Grams.PairsAndLonger),
                 ForMatching = ByGrams(Grams.Longest),
                 Phrases = new PhraseRules(ByGrams(Grams.Single), CharacterTerms: _ => [], Literal: text => text),
@@ -58,23 +59,22 @@ internal static class Analyzers
         var tokenize = TokenizerTable.Components.Create(tokenizer, context);
         if (context is not { Normalizes: true, UsesDictionary: true })
         {
-            return new TextAnalyzer(text => Analyze(text, tokenize)) { Hashes = text => Hashes(text, tokenize), IsStandard = isStandard };
+            return With(tokenize);
         }
 
-        var renumbered = new TextAnalyzer(text => Analyze(text, normalized => DictionaryPhrases.Renumber(normalized, tokenize)));
+        var renumbered = With(normalized => DictionaryPhrases.Renumber(normalized, tokenize));
         var words = new TextAnalyzer(text => renumbered.Analyze(text).Where(token => token.Position != TextToken.NoPosition));
         return new TextAnalyzer(text => Analyze(text, tokenize))
         {
-            Hashes = text => Hashes(text, tokenize),
+            Feed = (text, sink) => Feed(text, tokenize, sink),
             ForIndexing = renumbered,
             Phrases = new PhraseRules(words, DictionaryPhrases.CharacterTerms, text => DictionaryPhrases.Delimit(context.Respell(text))),
         };
 
-        TextAnalyzer ByGrams(Grams grams)
-        {
-            Tokenizer split = normalized => GramTokenizer.Tokenize(normalized, grams);
-            return new TextAnalyzer(text => Analyze(text, split)) { Hashes = text => Hashes(text, split), IsStandard = isStandard };
-        }
+        TextAnalyzer ByGrams(Grams grams) => With(normalized => GramTokenizer.Tokenize(normalized, grams));
+
+        TextAnalyzer With(Tokenizer split) =>
+            new(text => Analyze(text, split)) { Feed = (text, sink) => Feed(text, split, sink), IsStandard = isStandard };
 
         IEnumerable<TextToken> Analyze(string text, Tokenizer split)
         {
@@ -82,13 +82,17 @@ internal static class Analyzers
             return normalized.WithOriginalOffsets(cache.TokensOf(normalized.Text, split(normalized.Text)));
         }
 
-        List<uint> Hashes(string text, Tokenizer split)
+        void Feed(string text, Tokenizer split, ITokenSink sink)
         {
             var normalized = Normalize(text).Text;
-            return cache.HashesOf(normalized, split(normalized));
+            cache.Feed(normalized, split(normalized), sink);
         }
 
-        RewrittenText Normalize(string text) => context.Normalizes ? Spellings.Normalized.Rewrite(text) : new(text, Origins: null);
+        RewrittenText Normalize(string text)
+        {
+            AnalysisEvents.Log.TextAnalyzed(definition, text.Length);
+            return context.Normalizes ? Spellings.Normalized.Rewrite(text) : new(text, Origins: null);
+        }
     }
 
     private static string[] Filter(string word, List<TokenFilter> pipeline)

@@ -12,20 +12,37 @@ public static class FunctionOutputs
     /// <param name="given">The other columns of the rows.</param>
     public static IEnumerable<Column> Of(CollectionSchema schema, ImmutableArray<Column> given, int rows, CancellationToken ct)
     {
-        foreach (var field in schema.Fields.Where(f => f.Function is not null))
+        foreach (var outputs in schema.Fields.Where(f => f.Function is not null).GroupBy(f => f.Function!.Input))
         {
-            var input = schema.Find(field.Function!.Input)!;
+            var input = schema.Find(outputs.Key)!;
             var texts = given.FirstOrDefault(c => c.Field == input.Id) as StringColumn
-                ?? throw MiniMilvusException.Internal($"field '{field.Name}': no text in input field '{input.Name}'");
+                ?? throw MiniMilvusException.Internal($"field '{outputs.First().Name}': no text in input field '{input.Name}'");
             var analyzerOf = FieldAnalyzers.Of(input).ByRow(schema, given);
+            var shared = input.IsMatched ? new SharedAnalysis(input.Id, FieldAnalyzers.DefaultOf(input), LengthOf(texts)) : null;
             var vectors = new ReadOnlyMemory<byte>[rows];
             for (var row = 0; row < rows; row++)
             {
                 ct.ThrowIfCancellationRequested();
-                vectors[row] = TokenCounts.Of(analyzerOf(row), texts.Values.Span[row]);
+                var text = texts.Values.Span[row];
+                vectors[row] = shared?.Add(text) ?? TokenCounts.Of(analyzerOf(row), text);
             }
 
-            yield return new SparseVectorColumn(field.Id, vectors);
+            var analyzed = shared?.ToTexts();
+            foreach (var output in outputs)
+            {
+                yield return new SparseVectorColumn(output.Id, vectors) { Input = analyzed };
+            }
         }
+    }
+
+    private static long LengthOf(StringColumn texts)
+    {
+        long characters = 0;
+        foreach (var text in texts.Values.Span)
+        {
+            characters += text.Length;
+        }
+
+        return characters;
     }
 }

@@ -98,7 +98,7 @@ internal static partial class Log
 
     [
         LoggerMessage(5024, LogLevel.Warning,
-            "segment {Segment}: cannot reuse the existing graph; rebuilding it: {Reason}")]
+            "segment {Segment}: cannot reuse the existing index; rebuilding it: {Reason}")]
     public static partial void GraphNotUsed(ILogger logger, SegmentId segment, string reason);
 
     [LoggerMessage(5025, LogLevel.Warning, "{Channel}: damaged delete file rebuilt from the log; {Path} is no longer used")]

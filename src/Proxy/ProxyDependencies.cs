@@ -26,6 +26,9 @@ public sealed record ProxyDependencies(
     /// <summary>Reads the cluster version, on which idempotency keys depend. Null = every process is of this release.</summary>
     public Func<CancellationToken, ValueTask<int?>>? ReadClusterVersion { get; init; }
 
+    /// <summary>The largest entry that the log accepts.</summary>
+    public int LogEntryBytesMax { get; init; } = Options.MessageBytesMax;
+
     /// <summary>Reads the deployment's random id, which keeps its generated keys apart from those of others.</summary>
     public required Func<CancellationToken, ValueTask<string?>> ReadDeploymentId { get; init; }
 

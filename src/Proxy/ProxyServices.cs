@@ -30,7 +30,7 @@ internal static class ProxyServices
         var planner = new SearchPlanner(options);
         var searcher = new Searcher(reader, metrics, given.Stations);
         var grouped = new GroupedSearcher(searcher, options);
-        var rowRouter = new RowRouter(options, new VectorNarrower(given.ReadClusterVersion));
+        var rowRouter = CreateRouter(given);
         var writer = new ShardWriter(streaming, catalog, options, time);
         var optimisticWriter = new OptimisticWriter(streaming, writer, catalog, time);
         var keyReader = new KeyReader(retriever);
@@ -95,10 +95,13 @@ internal static class ProxyServices
         }
 
         var catalog = new Catalog(given.Coordinator, given.Catalog, given.Options, given.Time);
-        var router = new RowRouter(given.Options, new VectorNarrower(given.ReadClusterVersion));
+        var router = CreateRouter(given);
         var writer = new RowWriter(new RowValidator(given.Options), new KeyGenerator(given.Coordinator, given.ReadDeploymentId), router,
             new ShardWriter(given.Streaming, catalog, given.Options, given.Time), metrics, given.Time);
         return new ImportRunner(place, catalog, given.Catalog, writer, given.Streaming, given.Files, given.Options, given.Time,
             given.Loggers.CreateLogger<ImportRunner>());
     }
+
+    private static RowRouter CreateRouter(ProxyDependencies given) => new(given.Options, new VectorNarrower(given.ReadClusterVersion),
+        new TokenForwarder(given.ReadClusterVersion, given.Options.RequestBytesMax, given.LogEntryBytesMax));
 }

@@ -226,8 +226,16 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     public async ValueTask<GrowingGraph?> ExportAsync(SegmentRecord segment, IndexRecord index, CancellationToken ct)
     {
+        var snapshot = _shards.Find(segment.Channel)?.LoadedShard?.Snapshot;
+        if (MatchIndexes.IsMatchIndex(index.Id))
+        {
+            return snapshot?.Segments.FirstOrDefault(s => s.Id == segment.Id && s.Rows == segment.Rows) is { } complete
+                ? await _parts.Postings.ExportAsync(complete, index.Field, ct)
+                : null;
+        }
+
         var field = _catalog.Current.FindCollection(segment.Collection)?.Schema.Find(index.Field);
-        return field is not null && _shards.Find(segment.Channel)?.LoadedShard?.Snapshot.GrowingFormOf(segment.Id) is { } growing
+        return field is not null && snapshot?.GrowingFormOf(segment.Id) is { } growing
             ? await _parts.Builder.ExportGraphAsync(growing, index, HnswOptions.Of(IndexKind.Of(field, index)), ct)
             : null;
     }

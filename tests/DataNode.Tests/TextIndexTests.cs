@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Analysis;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
@@ -34,6 +35,29 @@ public sealed class TextIndexTests
         {
             var query = TextQuery.AnyOf(FieldAnalyzers.DefaultOf(s_english), "run", 1);
             Assert.Equal(0b10UL, TextPostings.Open(content, 2).Find(query).Words[0]);
+        }
+    }
+
+    [Theory]
+    [InlineData("running foxes", 0, "running")]
+    [InlineData("running hens", 0, "run")]
+    [InlineData("running foxes", 4, "run")]
+    public async Task Index_of_a_query_node_is_stored_only_if_it_is_whole_and_of_the_same_texts(string text, int lostBytes, string token)
+    {
+        // This analyzer does not stem, so the stored tokens tell which index was stored.
+        var standard = FieldAnalyzers.DefaultOf(Field(202, "standard"));
+        var texts = new StringColumn(s_english.Id, new[] { s_texts[0], text });
+        await using var world = new World();
+        var offered = await TextPostingsWriter.BuildAsync(texts, standard, world, default);
+        var checksum = TextPostingsWriter.ChecksumOf([(texts, 0), (texts, 1)], default);
+        world.Graphs = new Offered(new GrowingGraph(2, checksum, offered[..^lostBytes]));
+
+        var file = Assert.Single((await FlushAsync(world, s_english)).Indexes);
+
+        var (content, view) = await IndexFile.ViewAsync(world.Objects, file.Path, MatchIndexes.IdOf(s_english.Id), null, default);
+        using (view)
+        {
+            Assert.Equal(0b10UL, TextPostings.Open(content, 2).Find(TextQuery.AnyOf(standard, token, 1)).Words[0]);
         }
     }
 
@@ -119,5 +143,10 @@ public sealed class TextIndexTests
         world.Log.Append(shard, insert with { Rows = new RowBatch(FakeLog.Key, [.. insert.Rows.Columns, .. texts]) });
         await world.ManualFlushAsync(shard, id);
         return (await world.UntilAsync(s => !s.FindSegment(s_collection, id)!.Indexes.IsEmpty)).FindSegment(s_collection, id)!;
+    }
+
+    private sealed class Offered(GrowingGraph given) : IGrowingGraphs
+    {
+        public ValueTask<GrowingGraph?> ExportAsync(SegmentRecord segment, IndexRecord index, CancellationToken ct) => new(given);
     }
 }

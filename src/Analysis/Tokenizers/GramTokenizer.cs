@@ -39,9 +39,10 @@ internal static class GramTokenizer
     public static IEnumerable<Word> Tokenize(string text, Grams grams) =>
         HasUnspaced(text) ? Split(text, grams) : WordSplitter.Standard(text);
 
-    /// <summary>Phrases compare only the tokens of <see cref="Grams.Single"/>.</summary>
-    public static TextToken WithPhrasePosition(TextToken token) =>
-        token.PositionLength == 1 ? token : token with { Position = TextToken.NoPosition };
+    /// <summary>All tokens. Phrases compare only those of <see cref="Grams.Single"/>, so the others have no position.</summary>
+    public static IEnumerable<Word> TokenizeForIndexing(string text) => HasUnspaced(text)
+        ? Split(text, Grams.All).Select(word => word.PositionLength == 1 ? word : word with { Position = TextToken.NoPosition })
+        : WordSplitter.Standard(text);
 
     private static bool HasUnspaced(ReadOnlySpan<char> text)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Core.Messages;
@@ -34,6 +35,14 @@ public sealed record InsertBody(
     CollectionId Collection, PartitionId Partition, SegmentId Segment, int SchemaVersion, RowBatch Rows) : MessageBody
 {
     public override MessageType Type => MessageType.Insert;
+
+    /// <summary>The tokens of some text fields of <see cref="Rows"/>. Requires cluster version 8.</summary>
+    internal ImmutableArray<AnalyzedTexts> Texts { get; init; } = [];
+
+    /// <summary>About how many bytes the message takes in memory.</summary>
+    internal long Bytes => Rows.Bytes + TextBytes;
+
+    internal long TextBytes => Texts.IsEmpty ? 0 : Texts.Sum(texts => (long)texts.Bytes.Length);
 }
 
 /// <summary>Primary keys to delete from one shard; removes rows inserted before the message's commit tick (S6).</summary>

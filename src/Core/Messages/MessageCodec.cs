@@ -9,15 +9,16 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Core.Messages;
 
 /// <summary>
 /// A log message as bytes, little-endian (docs/formats/message.md). Header, 64 bytes: magic "MM", version u8, type u8, channel length u16,
-/// reserved u16, term i64, tick u64, transaction u64, collection i64, partition i64, segment i64, extra i64; from version 2 the append's
+/// analyzed u16, term i64, tick u64, transaction u64, collection i64, partition i64, segment i64, extra i64; from version 2 the append's
 /// id, 16 bytes, from version 3 its trace, 24 bytes, and in version 4 a receipt; then the channel's name; then the body's columns (Insert,
-/// Delete), schema JSON, or segment ids. Checksums belong to the log's blocks.
+/// Delete), schema JSON, or segment ids. An Insert's columns follow its analyzed texts. Checksums belong to the log's blocks.
 /// </summary>
 public static class MessageCodec
 {
@@ -51,6 +52,7 @@ public static class MessageCodec
         head[2] = version;
         head[3] = (byte)message.Type;
         BinaryPrimitives.WriteUInt16LittleEndian(head[4..], checked((ushort)name.Length));
+        BinaryPrimitives.WriteUInt16LittleEndian(head[6..], checked((ushort)((message.Body as InsertBody)?.Texts.Length ?? 0)));
         BinaryPrimitives.WriteInt64LittleEndian(head[8..], message.Term.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(head[16..], message.TimeTick.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(head[24..], message.Transaction.Value);
@@ -80,6 +82,11 @@ public static class MessageCodec
         switch (message.Body)
         {
             case InsertBody insert:
+                foreach (var texts in insert.Texts)
+                {
+                    to.Write(texts.Bytes.Span);
+                }
+
                 foreach (var column in insert.Rows.Columns)
                 {
                     ColumnCodec.Encode(column, to);
@@ -112,7 +119,7 @@ public static class MessageCodec
         + (message.Channel is { } c ? Encoding.UTF8.GetByteCount(c.Name) : 0)
         + message.Body switch
         {
-            InsertBody b => (int)b.Rows.Columns.Sum(ColumnCodec.EncodedBytes),
+            InsertBody b => (int)(b.TextBytes + b.Rows.Columns.Sum(ColumnCodec.EncodedBytes)),
             DeleteBody b => (int)ColumnCodec.EncodedBytes(b.Keys),
             ManualFlushBody b => 8 * b.Segments.Length,
             CreateCollectionBody or SchemaChangeBody => 4096,
@@ -142,16 +149,16 @@ public static class MessageCodec
             throw MiniMilvusException.Corrupted($"{bytes.Length} bytes that are not a log message");
         }
 
-        var (nameBytes, reserved) =
+        var (nameBytes, analyzed) =
             (BinaryPrimitives.ReadUInt16LittleEndian(head[4..]), BinaryPrimitives.ReadUInt16LittleEndian(head[6..]));
         if (head[2] is 0 or > ReceiptVersion)
         {
             throw MiniMilvusException.Corrupted($"expected message version 1 to {ReceiptVersion}, found {head[2]}");
         }
 
-        if (reserved != 0)
+        if (analyzed != 0 && (MessageType)head[3] != MessageType.Insert)
         {
-            throw MiniMilvusException.Corrupted($"expected 0 in the reserved bytes, found {reserved}");
+            throw MiniMilvusException.Corrupted($"expected 0 in the reserved bytes, found {analyzed}");
         }
 
         var nameAt = HeaderBytes + HeadExtraBytes(head[2]);
@@ -179,7 +186,7 @@ public static class MessageCodec
         MessageBody body = (MessageType)head[3] switch
         {
             MessageType.TimeTick => new TimeTickBody { ReplacesLostEntry = extra != 0 },
-            MessageType.Insert => DecodeInsert(collection, partition, segment, extra, ref payload),
+            MessageType.Insert => DecodeInsert(collection, partition, segment, extra, analyzed, ref payload),
             MessageType.Delete => new DeleteBody(collection, partition, ColumnCodec.Decode(ref payload))
             {
                 MatchedAt = new Timestamp((ulong)extra),
@@ -254,8 +261,14 @@ public static class MessageCodec
     };
 
     private static InsertBody DecodeInsert(
-        CollectionId collection, PartitionId partition, SegmentId segment, long extra, ref ReadOnlyMemory<byte> payload)
+        CollectionId collection, PartitionId partition, SegmentId segment, long extra, int analyzed, ref ReadOnlyMemory<byte> payload)
     {
+        var texts = ImmutableArray<AnalyzedTexts>.Empty;
+        while (texts.Length < analyzed)
+        {
+            texts = texts.Add(AnalyzedTexts.Decode(ref payload));
+        }
+
         var columns = ImmutableArray.CreateBuilder<Column>();
         while (!payload.IsEmpty)
         {
@@ -265,9 +278,20 @@ public static class MessageCodec
         var key = new FieldId(extra >> 32);
         var rows = columns.FirstOrDefault(c => c.Field == key)?.Count
             ?? throw MiniMilvusException.Corrupted($"expected a column of the primary key {key} among {columns.Count}, found none");
+        foreach (var field in texts)
+        {
+            if (field.Rows != rows)
+            {
+                throw MiniMilvusException.Corrupted($"expected {rows} analyzed texts, found {field.Rows} of field {field.Field}");
+            }
+        }
+
         return columns.FirstOrDefault(c => c.Count != rows) is { } uneven
             ? throw MiniMilvusException.Corrupted($"expected {rows} rows in every column, found {uneven.Count} of field {uneven.Field}")
-            : new InsertBody(collection, partition, segment, (int)(extra & 0xFFFFFFFF), new RowBatch(key, columns.ToImmutable()));
+            : new InsertBody(collection, partition, segment, (int)(extra & 0xFFFFFFFF), new RowBatch(key, columns.ToImmutable()))
+            {
+                Texts = texts,
+            };
     }
 
     private static int Number(long extra) =>

@@ -4,7 +4,7 @@ namespace MiniMilvus.Core.Query;
 
 /// <summary>
 /// The graphs that query nodes have built over segments while these grew. The data node that builds a segment's index goes on from there,
-/// so that a row is linked once in its life.
+/// so that a row is linked once in its life. Text indexes are handed over in the same way, so that a text is not analyzed again.
 /// </summary>
 public interface IGrowingGraphs
 {

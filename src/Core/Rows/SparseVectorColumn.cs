@@ -1,6 +1,7 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Core.Rows;
 
@@ -11,6 +12,9 @@ public sealed class SparseVectorColumn(FieldId field, ReadOnlyMemory<ReadOnlyMem
     public override FilterValueKind FilterKind => FilterValueKind.None;
 
     public override ReadOnlyMemory<byte> Filler => default;
+
+    /// <summary>For a BM25 output that was just computed from a field with enable_match, that field's tokens. Copies omit them.</summary>
+    internal AnalyzedTexts? Input { get; init; }
 
     public override void Check(CollectionSchema schema, FieldSchema field, ValueLimits limits)
     {

@@ -31,8 +31,8 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     /// <summary>Whether the tokens of ASCII text are exactly its runs of letters and digits, in lowercase.</summary>
     internal bool IsStandard { get; init; }
 
-    /// <summary>The <see cref="TokenCounts.Hash"/> of each token of a text. An analyzer sets this if it has them cached.</summary>
-    internal Func<string, List<uint>> Hashes { get => field ?? HashEachToken; init; }
+    /// <summary>Passes the tokens of a text to a sink. An analyzer sets this if it has their hashes cached.</summary>
+    internal Action<string, ITokenSink> Feed { get => field ?? HashEachToken; init; }
 
     public IEnumerable<TextToken> Analyze(string text) => analyze(text);
 
@@ -45,5 +45,15 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     public IEnumerable<(string Token, int Word, int Start, int Length)> Spans(string text) =>
         analyze(text).Select(t => (t.Text, t.Position, t.Start, t.Length));
 
-    private List<uint> HashEachToken(string text) => [.. analyze(text).Select(t => TokenCounts.Hash(t.Text))];
+    /// <summary>The terms that a text index holds besides the tokens of <see cref="ForIndexing"/>.</summary>
+    internal IEnumerable<(string Token, int Place)> LiteralTerms(string text) =>
+        Phrases is { } rules && rules.CharacterTerms(text).Any() ? PhraseRules.TermsOf(rules.Literal(text)) : [];
+
+    private void HashEachToken(string text, ITokenSink sink)
+    {
+        foreach (var token in analyze(text))
+        {
+            sink.Add(token.Text, TokenCounts.Hash(token.Text), token.Position);
+        }
+    }
 }

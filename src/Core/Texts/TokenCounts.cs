@@ -11,7 +11,19 @@ public static class TokenCounts
 
     public static ReadOnlyMemory<byte> Of(TextAnalyzer analyzer, string text)
     {
-        var hashes = analyzer.IsStandard && Ascii.IsValid(text) ? HashAsciiWords(text) : analyzer.Hashes(text);
+        if (analyzer.IsStandard && Ascii.IsValid(text))
+        {
+            return Of(HashAsciiWords(text));
+        }
+
+        var hashes = new HashList(text.Length / 4);
+        analyzer.Feed(text, hashes);
+        return Of(hashes);
+    }
+
+    /// <param name="hashes">The hash of each token. The list is sorted in place.</param>
+    internal static ReadOnlyMemory<byte> Of(List<uint> hashes)
+    {
         hashes.Sort();
         var counts = new List<SparseElement>(hashes.Count);
         for (int first = 0, end = 1; end <= hashes.Count; end++)
@@ -77,4 +89,9 @@ public static class TokenCounts
     }
 
     private static uint ToIndex(uint hash) => hash == uint.MaxValue ? 0 : hash; // uint.MaxValue is not a valid sparse vector index.
+
+    private sealed class HashList(int capacity) : List<uint>(capacity), ITokenSink
+    {
+        public void Add(string token, uint hash, int position) => Add(hash);
+    }
 }

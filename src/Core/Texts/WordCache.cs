@@ -60,26 +60,23 @@ internal sealed class WordCache
     public string[] TokensOf(string text, int start, int length) =>
         Find(text, start, length, out var hash)?.Tokens ?? Filter(text.Substring(start, length), hash);
 
-    /// <summary>The <see cref="TokenCounts.Hash"/> of each token of a text.</summary>
-    public List<uint> HashesOf(string text, IEnumerable<Word> words)
+    /// <summary>Passes the tokens of each word of a text to a sink.</summary>
+    public void Feed(string text, IEnumerable<Word> words, ITokenSink sink)
     {
-        var hashes = new List<uint>(text.Length / 4);
         foreach (var word in words)
         {
             var entry = Find(text, word.Start, word.Length, out var hash);
-            if (entry?.HashOfOnlyToken is { } only)
+            if (entry?.OnlyToken is { } only)
             {
-                hashes.Add(only);
+                sink.Add(only, entry.HashOfOnlyToken, word.Position);
                 continue;
             }
 
             foreach (var token in entry?.Tokens ?? Filter(text.Substring(word.Start, word.Length), hash))
             {
-                hashes.Add(TokenCounts.Hash(token));
+                sink.Add(token, TokenCounts.Hash(token), word.Position);
             }
         }
-
-        return hashes;
     }
 
     // Before it is optimized, each vector operation is a call, which would slow the first inserts of a process.
@@ -157,6 +154,8 @@ internal sealed class WordCache
 
         public Vector256<short> Prefix { get; } = PrefixOf(Word, Word.Length);
 
-        public uint? HashOfOnlyToken { get; } = Tokens is [var token] ? TokenCounts.Hash(token) : null;
+        public string? OnlyToken { get; } = Tokens is [var token] ? token : null;
+
+        public uint HashOfOnlyToken { get; } = Tokens is [var token] ? TokenCounts.Hash(token) : 0;
     }
 }

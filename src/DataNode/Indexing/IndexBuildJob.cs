@@ -108,7 +108,8 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         var build = new IndexBuild(column, kind, compute, options.IndexThreads) { Analyzer = analyzer, DisposesResult = true };
         if (field.Type != DataType.FloatVector)
         {
-            var postings = await missing.Format.BuildAsync(build, ct);
+            var taken = field.IsMatched ? await TakeTextIndexAsync(missing, column, ct) : null;
+            var postings = taken ?? await missing.Format.BuildAsync(build, ct);
             var bytes = reader.Manifest.Files.First(f => f.Field == index.Field).Bytes;
             var hasCold = options.WritesColdIndexes && (field.IsMatched || index.Metric == MetricType.BM25) && column.Count > 0
                 && (options.WritesSmallColdIndexes || bytes >= ColdPostingsWriter.ColumnBytesMin);
@@ -135,6 +136,34 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             HasOlderReaders = await retry.RunAsync("reading the version", catalog.ReadClusterVersionAsync, ct) < ProtocolVersion.Fourth,
         };
         return (await missing.Format.BuildAsync(build, ct), cold);
+    }
+
+    /// <summary>The text index that a query node has built of the same texts. It only saves work, so a failure is logged.</summary>
+    private async ValueTask<BuiltIndex?> TakeTextIndexAsync(MissingIndex missing, Column texts, CancellationToken ct)
+    {
+        try
+        {
+            return await growing.ExportAsync(missing.Segment, missing.Index, ct) is { } exported
+                ? await compute.RunAsync(() => Verify(exported), ct)
+                : null;
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            Log.GraphNotUsed(log, missing.Segment.Id, e.Message);
+            return null;
+        }
+
+        BuiltIndex Verify(GrowingGraph exported)
+        {
+            var rows = Enumerable.Range(0, texts.Count).Select(row => ((Column?)texts, row));
+            if (TextPostingsWriter.ChecksumOf(rows, ct) != exported.Checksum)
+            {
+                throw new InvalidDataException($"the {exported.Rows} texts of the query node's index are not the segment's {texts.Count}");
+            }
+
+            _ = TextPostings.Open(exported.Links, texts.Count);
+            return new BuiltIndex(exported.Links, ReusedRows: texts.Count);
+        }
     }
 
     private static TextAnalyzer AnalyzerOf(FieldSchema field)

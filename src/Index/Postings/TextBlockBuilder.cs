@@ -6,8 +6,8 @@ using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Index.Postings;
 
-/// <summary>Analyzes consecutive texts and inverts them into a <see cref="TextBlock"/>. Single-use and not thread-safe.</summary>
-internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : IDisposable
+/// <summary>Inverts consecutive texts into a <see cref="TextBlock"/>. Single-use and not thread-safe.</summary>
+internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : ITokenSink, IDisposable
 {
     /// <summary>The block numbers its own tokens, so that the cost of sorting does not grow with the segment's dictionary.</summary>
     private readonly TokenNumbers _tokens = new();
@@ -21,6 +21,10 @@ internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : ID
     private int _occurrenceCount;
     private int _rowLength;
 
+    // For each token of the latest analyzed texts, its number in this block, or -1 before its first use.
+    private AnalyzedTexts? _analyzed;
+    private int[] _numbers = [];
+
     public bool IsFull =>
         Rows == PostingBlock.RowsMax || Math.Max(_occurrenceCount, _rowStarts[^1]) >= TextBlock.EntriesMax || _tokens.IsFull;
 
@@ -29,14 +33,36 @@ internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : ID
     /// <param name="texts">Null if the row was written before the field was added.</param>
     public void Add(StringColumn? texts, int row)
     {
-        _rowLength = 0;
         if (texts is not null && !texts.IsNull(row))
         {
-            AddTokens(texts.At(row));
+            Analyze(texts.At(row));
         }
 
-        _rowStarts.Add(_rowStarts[^1] + (uint)_rowLength);
-        _occurrenceEnds.Add(_occurrenceCount);
+        EndRow();
+    }
+
+    /// <summary>Adds a row that is not null, without analyzing it again.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void AddAnalyzed(AnalyzedTexts texts, int row)
+    {
+        if (texts != _analyzed)
+        {
+            _analyzed = texts;
+            _numbers = new int[texts.Tokens];
+            Array.Fill(_numbers, -1);
+        }
+
+        foreach (var (token, position) in texts.OccurrencesAt(row))
+        {
+            if (_numbers[token] < 0)
+            {
+                _numbers[token] = NumberOf(texts.TokenAt(token));
+            }
+
+            AddOccurrence(_numbers[token], position);
+        }
+
+        EndRow();
     }
 
     /// <param name="dictionary">Numbers the terms of all blocks of the segment. New tokens are added to it.</param>
@@ -77,24 +103,25 @@ internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : ID
 
     public void Dispose() => _occurrences.Dispose();
 
-    private void AddTokens(string text)
-    {
-        foreach (var token in analyzer.ForIndexing.Analyze(text))
-        {
-            AddToken(token.Text, token.Position);
-        }
+    void ITokenSink.Add(string token, uint hash, int position) => AddOccurrence(NumberOf(token), position);
 
-        if (analyzer.Phrases is { } rules && rules.CharacterTerms(text).Any())
+    private void Analyze(string text)
+    {
+        analyzer.ForIndexing.Feed(text, this);
+        foreach (var (term, position) in analyzer.LiteralTerms(text))
         {
-            foreach (var (term, position) in PhraseRules.TermsOf(rules.Literal(text)))
-            {
-                AddToken(term, position);
-            }
+            AddOccurrence(NumberOf(term), position);
         }
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void AddToken(ReadOnlySpan<char> text, int position)
+    private void EndRow()
+    {
+        _rowStarts.Add(_rowStarts[^1] + (uint)_rowLength);
+        _occurrenceEnds.Add(_occurrenceCount);
+        _rowLength = 0;
+    }
+
+    private int NumberOf(ReadOnlySpan<char> text)
     {
         var token = (int)_tokens.Add(text);
         if (token == _counts.Count)
@@ -102,6 +129,12 @@ internal sealed class TextBlockBuilder(int firstRow, TextAnalyzer analyzer) : ID
             _counts.Add(new TokenCount { LastRow = -1 });
         }
 
+        return token;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private void AddOccurrence(int token, int position)
+    {
         ref var count = ref CollectionsMarshal.AsSpan(_counts)[token];
         count.Rows += count.LastRow != Rows ? 1 : 0;
         count.LastRow = Rows;

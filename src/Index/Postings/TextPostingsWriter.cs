@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Storage.Checksums;
 using static MiniMilvus.Index.Postings.TextPostings;
 
 namespace MiniMilvus.Index.Postings;
@@ -45,6 +46,51 @@ public static class TextPostingsWriter
             for (int end = Math.Min(texts.Count, row + RowsPerJob); row < end && !builder.IsFull; row++) builder.Add(texts, row);
             return row;
         }
+    }
+
+    /// <summary>Encodes an index that was built in memory. Null if its file would be too large to have positions.</summary>
+    internal static async Task<ReadOnlyMemory<byte>?> EncodeAsync(
+        TokenNumbers tokens, TextBlock[] blocks, IComputePool pool, CancellationToken ct)
+    {
+        if (blocks.Sum(block => block.Bytes) > BlockBytesMax / 2) return null;
+        var postings = new List<PackedPostings>();
+        var positions = new List<PositionBlock>();
+        for (int first = 0; first < blocks.Length;)
+        {
+            TextBlock[] run = LongestMergeableRun(blocks.AsSpan(first));
+            TextBlock merged = run is [var only] ? only : await pool.RunAsync(() => TextBlock.Merge(run), ct);
+            postings.Add(await pool.RunAsync(() => PackedPostings.Of(merged.Postings), ct));
+            positions.Add(merged.Positions);
+            first += run.Length;
+        }
+
+        return new ReadOnlyMemory<byte>(await pool.RunAsync(() => Encode(tokens, positions, postings), ct));
+    }
+
+    /// <summary>Identifies the texts of an index. A row's column is null if it was written before the field was added.</summary>
+    public static uint ChecksumOf(IEnumerable<(Column? Texts, int Row)> rows, CancellationToken ct)
+    {
+        uint state = Crc32C.Start;
+        foreach ((Column? texts, int row) in rows)
+        {
+            ct.ThrowIfCancellationRequested();
+            ReadOnlySpan<byte> text = texts is null || texts.IsNull(row) ? [] : texts.BytesAt(row).Span;
+            state = Crc32C.Append(Crc32C.Append(state, MemoryMarshal.AsBytes<int>([text.Length])), text);
+        }
+
+        return Crc32C.Finish(state);
+    }
+
+    private static TextBlock[] LongestMergeableRun(ReadOnlySpan<TextBlock> blocks)
+    {
+        int count = 1;
+        for (long entries = blocks[0].Entries; count < blocks.Length; count++)
+        {
+            entries += blocks[count].Entries;
+            if (entries > TextBlock.EntriesMax || blocks[count].Postings.End - blocks[0].Postings.FirstRow > PostingBlock.RowsMax) break;
+        }
+
+        return blocks[..count].ToArray();
     }
 
     private static byte[] Encode(TokenNumbers tokens, List<PositionBlock>? positions, List<PackedPostings> postings)

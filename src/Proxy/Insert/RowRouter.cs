@@ -5,6 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Idempotency;
 
@@ -41,13 +42,14 @@ internal sealed record ShardWrite(VChannel Channel, ImmutableArray<MessageBody> 
 /// Station 3: routes each row to a shard by the hash of its primary key, and splits the rows into messages of bounded size. If there is one
 /// shard and the rows fit in one message, their vectors are not copied.
 /// </summary>
-internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower)
+internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower, TokenForwarder tokens)
 {
     public async ValueTask<ImmutableArray<ShardWrite>> RouteAsync(
         CollectionRecord collection, PartitionId partition, RowBatch rows, CancellationToken ct) =>
-        Route(collection, partition, await narrower.NarrowAsync(collection.Schema, rows, ct));
+        Route(collection, partition, await narrower.NarrowAsync(collection.Schema, rows, ct), await tokens.FindAsync(rows, ct));
 
-    private ImmutableArray<ShardWrite> Route(CollectionRecord collection, PartitionId partition, RowBatch rows)
+    private ImmutableArray<ShardWrite> Route(
+        CollectionRecord collection, PartitionId partition, RowBatch rows, ImmutableArray<AnalyzedTexts> texts)
     {
         var bytes = rows.Columns.Sum(ColumnCodec.EncodedBytes);
         if (bytes > options.RequestBytesMax)
@@ -58,7 +60,7 @@ internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower)
 
         if (collection.Channels.Length == 1 && bytes <= options.MessageBytesMax)
         {
-            return [new ShardWrite(collection.Channels[0], [Message(collection, partition, rows)], rows.Count)];
+            return [new ShardWrite(collection.Channels[0], tokens.Limit([Message(collection, partition, rows, texts)]), rows.Count)];
         }
 
         var shards = RowsOfShards(rows, collection.Channels.Length);
@@ -68,8 +70,8 @@ internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower)
             if (shards[shard].Count > 0)
             {
                 var messages = Chunks(rows, shards[shard])
-                    .Select(chunk => (MessageBody)Message(collection, partition, rows.Take(chunk.Span)));
-                writes.Add(new ShardWrite(collection.Channels[shard], [.. messages], shards[shard].Count));
+                    .Select(chunk => Message(collection, partition, rows.Take(chunk.Span), [.. texts.Select(t => t.Take(chunk.Span))]));
+                writes.Add(new ShardWrite(collection.Channels[shard], tokens.Limit([.. messages]), shards[shard].Count));
             }
         }
 
@@ -119,9 +121,13 @@ internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower)
 
     public static int ShardOf(PrimaryKey key, int shards) => (int)(key.StableHash() % (uint)shards);
 
-    private static InsertBody Message(CollectionRecord collection, PartitionId partition, RowBatch rows) =>
+    private static InsertBody Message(
+        CollectionRecord collection, PartitionId partition, RowBatch rows, ImmutableArray<AnalyzedTexts> texts) =>
         new(collection.Id, partition, SegmentId.None, collection.Schema.Version,
-            new RowBatch(rows.PrimaryKeyColumn.Field, [.. rows.Columns.Select(column => column.Pack())]));
+            new RowBatch(rows.PrimaryKeyColumn.Field, [.. rows.Columns.Select(column => column.Pack())]))
+        {
+            Texts = texts,
+        };
 
     private static List<int>[] RowsOfShards(RowBatch rows, int shards)
     {

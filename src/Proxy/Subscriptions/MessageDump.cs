@@ -72,11 +72,14 @@ internal sealed class MessageDump(
         }
     }
 
+    private static LogMessage WithoutTokens(LogMessage message) =>
+        message.Body is InsertBody insert ? message with { Body = insert with { Texts = [] } } : message;
+
     /// <summary>An id names the start of the commit, because a read from inside a transaction would skip the rest of it.</summary>
     private static ImmutableMessage ToWire(LogMessage message, int index) => new()
     {
         Id = new MessageID { Id = $"{message.ResumePosition}{(index > 0 ? $"+{index}" : "")}", WALName = WALName.WoodPecker },
-        Payload = UnsafeByteOperations.UnsafeWrap(MessageCodec.Encode(message)),
+        Payload = UnsafeByteOperations.UnsafeWrap(MessageCodec.Encode(WithoutTokens(message))),
         Properties =
         {
             ["type"] = message.Type.ToString(),

@@ -417,6 +417,7 @@ internal sealed class LoadedShard(
             }
 
             segment = _snapshot.Growing.FirstOrDefault(g => g.Id == insert.Segment) ?? AddGrowingSegment(insert, message.Position);
+            parts.Postings.KeepTokens(segment, insert);
             segment.Append(insert.Rows, message.CommitTick, memory.Bytes);
             segment.RowMemory!.Absorb(memory);
         }

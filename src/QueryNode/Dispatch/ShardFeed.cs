@@ -48,7 +48,7 @@ internal sealed class ShardFeed(LogDispatcher dispatcher, VChannel shard, LogPos
     }
 
     public static long BytesOf(LogMessage message) =>
-        MessageBytes + message.Body switch { InsertBody insert => insert.Rows.Bytes, DeleteBody delete => delete.Keys.Bytes, _ => 0 };
+        MessageBytes + message.Body switch { InsertBody insert => insert.Bytes, DeleteBody delete => delete.Keys.Bytes, _ => 0 };
 
     /// <summary>Declares the previous message applied, and waits for the next.</summary>
     /// <returns>Null once, when the shard first reaches the tail of the log.</returns>

@@ -38,6 +38,8 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
     /// <summary>Whether indexing has stopped permanently, so that the remaining rows will always be scanned.</summary>
     public bool IsAbandoned => _isAbandoned;
 
+    protected virtual bool HasContent => Rows > 0;
+
     protected virtual int UnindexedRowsMax => RowsMin;
 
     protected Block[] Blocks => Volatile.Read(ref _blocks);
@@ -48,21 +50,28 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
     /// Whether a step is due: to index new rows, or to free the blocks once the segment has loaded an index file for the field.
     /// </summary>
     public virtual bool HasWork(Segment segment) => IsStored(segment)
-        ? Rows > 0
+        ? HasContent
         : !_isAbandoned && Volatile.Read(ref _isLocked) == 0 && segment.Rows - Rows >= (segment.IsGrowing ? UnindexedRowsMax : 1);
 
-    /// <summary>Indexes the next rows, unless another thread is doing so.</summary>
-    public void Extend(Segment segment, CancellationToken ct)
+    /// <summary>Indexes the next rows, unless another thread is doing so. Returns false in that case.</summary>
+    public bool Extend(Segment segment, CancellationToken ct)
     {
         if (Interlocked.Exchange(ref _isLocked, 1) != 0)
         {
-            return;
+            return false;
         }
 
         try
         {
+            if (IsStored(segment))
+            {
+                Clear();
+                return true;
+            }
+
             var before = Blocks; // If Clear() runs concurrently, the result of this step is discarded.
-            Interlocked.CompareExchange(ref _blocks, IsStored(segment) ? [] : Append(segment, before, ct), before);
+            Interlocked.CompareExchange(ref _blocks, Append(segment, before, ct), before);
+            return true;
         }
         finally
         {
@@ -71,7 +80,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
     }
 
     /// <summary>Frees the blocks. Running reads keep the ones that they have.</summary>
-    public void Clear() => Volatile.Write(ref _blocks, []);
+    public virtual void Clear() => Volatile.Write(ref _blocks, []);
 
     protected static int EndOf(Block[] blocks) => blocks is [.., var last] ? last.End : 0;
 
@@ -105,7 +114,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
         blocks.Sum(b => b.Rows) is <= BlockRowsMax and var rows && 2 * blocks[0].Rows <= rows
         && blocks.Sum(b => (long)b.Entries) <= entriesMax;
 
-    private IEnumerable<Cell> Read(Segment segment, int row, int end, CancellationToken ct)
+    protected IEnumerable<Cell> Read(Segment segment, int row, int end, CancellationToken ct)
     {
         while (row < end)
         {

@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Texts;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Postings;
 using MiniMilvus.QueryNode.Segments;
@@ -10,12 +12,16 @@ namespace MiniMilvus.QueryNode.Postings;
 
 /// <summary>
 /// The in-memory index of a text field's tokens and their positions. It serves text_match and phrase_match until the segment's
-/// <see cref="TextPostings"/> are loaded.
+/// <see cref="TextPostings"/> are loaded, and it is the source of that file if the data node asks in time.
 /// </summary>
 internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
     : FieldIndex(indexedField, rowsPerStep: 4_096, TextBlock.EntriesMax)
 {
-    public override long Bytes => base.Bytes + (TokensOf(Blocks)?.Bytes ?? 0);
+    public PendingTokens Pending { get; } = new();
+
+    public override long Bytes => base.Bytes + (TokensOf(Blocks)?.Bytes ?? 0) + Pending.Bytes;
+
+    protected override bool HasContent => base.HasContent || Pending.Bytes > 0;
 
     /// <summary>Lower than for other indexes, because a filter must analyze every unindexed text.</summary>
     protected override int UnindexedRowsMax => 128;
@@ -53,13 +59,43 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
 
     public override bool IsStored(Segment segment) => segment.StoredText(Field) is not null;
 
+    public override void Clear()
+    {
+        base.Clear();
+        Pending.RemoveBefore(int.MaxValue);
+    }
+
+    /// <summary>The content of the index file of a segment that has all its rows, or null if some are not indexed.</summary>
+    public async ValueTask<GrowingGraph?> ExportAsync(Segment segment, IComputePool pool, CancellationToken ct)
+    {
+        var blocks = Blocks;
+        if (EndOf(blocks) != segment.Rows || TokensOf(blocks) is not { } tokens
+            || await TextPostingsWriter.EncodeAsync(tokens, [.. TextsOf(blocks)], pool, ct) is not { } content)
+        {
+            return null;
+        }
+
+        var texts = Read(segment, 0, segment.Rows, ct).Select(cell => (cell.Column, cell.Row));
+        return new GrowingGraph(segment.Rows, await pool.RunAsync(() => TextPostingsWriter.ChecksumOf(texts, ct), ct), content);
+    }
+
     protected override Block Build(Block[] before, IEnumerable<Cell> rows)
     {
         var tokens = TokensOf(before) ?? new TokenNumbers();
-        using var builder = new TextBlockBuilder(EndOf(before), analyzer);
+        var next = EndOf(before);
+        using var builder = new TextBlockBuilder(next, analyzer);
         foreach (var (column, row) in rows.TakeWhile(_ => !builder.IsFull))
         {
-            builder.Add(column as StringColumn, row);
+            if (column?.IsNull(row) == false && Pending.Find(next) is { } pending)
+            {
+                builder.AddAnalyzed(pending.Texts, next - pending.FirstRow);
+            }
+            else
+            {
+                builder.Add(column as StringColumn, row);
+            }
+
+            Pending.RemoveBefore(++next);
         }
 
         var block = new IndexedTexts(builder.Build(tokens), tokens);

@@ -1,8 +1,11 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.QueryNode.Growing;
@@ -44,6 +47,40 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
         }
     }
 
+    /// <summary>Keeps the tokens of an insert until its rows are indexed. Call this before the segment gets the rows.</summary>
+    public void KeepTokens(GrowingSegment segment, InsertBody insert)
+    {
+        foreach (var texts in insert.Texts)
+        {
+            if (segment.Postings.Find(texts.Field) is FieldPostings { IsAbandoned: false } postings && ShouldIndex(segment))
+            {
+                postings.Pending.Add(segment.Rows, texts);
+                Charge(segment);
+            }
+        }
+    }
+
+    /// <summary>Completes the text index of a flushed segment, and hands it to the data node (see <see cref="IGrowingGraphs"/>).</summary>
+    public async ValueTask<GrowingGraph?> ExportAsync(Segment segment, FieldId field, CancellationToken ct)
+    {
+        if (segment.Postings.Find(field) is not FieldPostings postings || segment is SealedSegment { HasAllFields: false }
+            || !segment.TryAcquire())
+        {
+            return null;
+        }
+
+        try
+        {
+            await CatchUpAsync(segment, postings, ct);
+            using var copies = memory.Charge(2 * postings.Bytes); // The merged blocks and the file.
+            return memory.Pressure == 0 ? await postings.ExportAsync(segment, pool, ct) : null;
+        }
+        finally
+        {
+            segment.Release();
+        }
+    }
+
     /// <summary>
     /// Indexes a compaction output before it is published, as far as memory allows. Its inputs serve searches in the meantime.
     /// </summary>
@@ -73,7 +110,7 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
     /// </summary>
     public async ValueTask WhenIndexedAsync(ReadView view, CancellationToken ct)
     {
-        if (TextFilter.FieldsOf(view.Filter) is not { Length: > 0 } fields || !view.Segments.Any(MustWaitFor))
+        if (TextFilter.FieldsOf(view.Filter) is not { Length: > 0 } fields)
         {
             return;
         }
@@ -84,12 +121,44 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
             stepDone = _stepDone.Next;
         }
 
+        foreach (var segment in view.Segments)
+        {
+            foreach (var field in fields)
+            {
+                // Indexing tokens that are at hand costs less than analyzing their texts even once.
+                if (segment.Postings.Find(field) is FieldPostings { Pending.IsUsed: true } postings
+                    && segment.Rows - postings.Rows <= UnindexedRowsMax)
+                {
+                    await CatchUpAsync(segment, postings, ct);
+                }
+            }
+        }
+
         bool MustWaitFor(Segment segment)
         {
             Offer(segment);
             return ShouldIndex(segment) && segment.Postings.Fields.OfType<FieldPostings>().Any(
                 f => fields.Contains(f.Field) && !f.IsAbandoned && segment.Rows - f.Rows > UnindexedRowsMax
                     && segment.StoredText(f.Field) is null);
+        }
+    }
+
+    /// <summary>Indexes the rows that a segment has now, as far as memory allows. The caller holds a reference to the segment.</summary>
+    private async ValueTask CatchUpAsync(Segment segment, FieldPostings postings, CancellationToken ct)
+    {
+        var rows = segment.Rows;
+        while (postings.Rows < rows && !postings.IsAbandoned && !postings.IsStored(segment) && MayIndex(segment))
+        {
+            var stepDone = _stepDone.Next;
+            if (!await ExtendAsync(segment, postings, ct))
+            {
+                await stepDone.TryWaitAsync(s_indexWaitMax, time, ct);
+                continue;
+            }
+
+            Charge(segment);
+            Offer(segment); // An offer during the step found no work.
+            _stepDone.Pulse();
         }
     }
 
@@ -130,26 +199,36 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
 
     private async Task ExtendAsync(Segment segment, CancellationToken ct)
     {
+        foreach (var field in segment.Postings.Fields.Where(f => f.HasWork(segment)))
+        {
+            await ExtendAsync(segment, field, ct);
+        }
+
+        Charge(segment);
+    }
+
+    /// <summary>Returns false if another thread is running a step of the field.</summary>
+    private async Task<bool> ExtendAsync(Segment segment, FieldIndex field, CancellationToken ct)
+    {
         try
         {
-            foreach (var field in segment.Postings.Fields.Where(f => f.HasWork(segment)))
-            {
-                await pool.RunAsync(() => { field.Extend(segment, ct); return true; }, ct);
-            }
-
-            Charge(segment);
+            return await pool.RunAsync(() => field.Extend(segment, ct), ct);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
             Log.PostingsFailed(logger, e, segment.Id);
-            foreach (var field in segment.Postings.Fields)
+            foreach (var index in segment.Postings.Fields)
             {
-                field.Abandon(); // A retry would fail in the same way.
+                index.Abandon(); // A retry would fail in the same way.
             }
+
+            return true;
         }
     }
 
-    private bool ShouldIndex(Segment segment) =>
-        options.SearchPath != SearchPath.Scan && segment is not GrowingSegment { IsRetired: true } && memory.Pressure == 0
+    private bool ShouldIndex(Segment segment) => segment is not GrowingSegment { IsRetired: true } && MayIndex(segment);
+
+    private bool MayIndex(Segment segment) =>
+        options.SearchPath != SearchPath.Scan && memory.Pressure == 0
         && (segment.IsGrowing ? growing.Used < growing.BytesMax : flushed.Used < flushed.BytesMax);
 }

@@ -27,7 +27,7 @@ internal sealed record AppendRequest(
 
     public long Bytes => Bodies.Sum(b => b switch
     {
-        InsertBody insert => insert.Rows.Bytes,
+        InsertBody insert => insert.Bytes,
         DeleteBody { IsImplied: false } delete => delete.Keys.Bytes,
         _ => 0,
     });

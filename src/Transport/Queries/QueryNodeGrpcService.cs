@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Query;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
@@ -43,7 +44,7 @@ internal sealed class QueryNodeGrpcService(IQueryNode node, IGrowingGraphs graph
         {
             var (view, id) = (catalog.Current, new CollectionId(request.Collection));
             return view.FindSegment(id, new SegmentId(request.Segment)) is { } segment
-                && view.FindCollection(id)?.Indexes.FirstOrDefault(i => i.Id == request.Index) is { } index
+                && view.FindCollection(id)?.AllIndexes().FirstOrDefault(i => i.Id == request.Index) is { } index
                 && await graphs.ExportAsync(segment, index, context.CancellationToken) is { } graph
                     ? new ExportGraphResponse
                     {

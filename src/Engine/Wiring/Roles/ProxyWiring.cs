@@ -37,6 +37,7 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             Options: node.Options.Proxy)
         {
             ReadClusterVersion = token => DeploymentMark.FindVersionAsync(meta, token),
+            LogEntryBytesMax = node.Options.Woodpecker.EntryBytesMax,
             ReadDeploymentId = token => DeploymentMark.FindIdAsync(meta, token),
             Imports = new ImportPlace(
                 process.Hooks.Imports(await OpenImportsAsync(node, ct)), process.CreatePool("import", 1), process.IsAlone)

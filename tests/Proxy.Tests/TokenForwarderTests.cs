@@ -1,0 +1,53 @@
+using MiniMilvus.Core;
+using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Texts;
+using MiniMilvus.Proxy.Insert;
+
+namespace MiniMilvus.Proxy.Tests;
+
+public sealed class TokenForwarderTests
+{
+    private static readonly AnalyzedTexts s_texts = OneRow();
+
+    private static readonly RowBatch s_rows = new(new FieldId(100),
+    [
+        new ScalarColumn<long>(new FieldId(100), DataType.Int64, new long[1]),
+        new SparseVectorColumn(new FieldId(102), new ReadOnlyMemory<byte>[1]) { Input = s_texts },
+        new SparseVectorColumn(new FieldId(103), new ReadOnlyMemory<byte>[1]) { Input = s_texts },
+    ]);
+
+    [Fact]
+    public async Task Tokens_are_left_out_until_cluster_version_8()
+    {
+        var versions = new Queue<int>([7, 8]);
+        var forwarder = new TokenForwarder(_ => new(versions.Dequeue()), long.MaxValue, int.MaxValue);
+
+        Assert.Empty(await forwarder.FindAsync(s_rows, default));
+        Assert.Same(s_texts, Assert.Single(await forwarder.FindAsync(s_rows, default)));
+        Assert.Same(s_texts, Assert.Single(await forwarder.FindAsync(s_rows, default)));
+    }
+
+    [Theory]
+    [InlineData(4, 2, 1)]
+    [InlineData(3, 2, 0)]
+    [InlineData(4, 1, 0)]
+    public void Tokens_are_left_out_near_a_size_limit(int messagesPerRequest, int messagesPerEntry, int fields)
+    {
+        var insert = new InsertBody(new(7), new(8), new(9), 1, s_rows) { Texts = [s_texts] };
+        var forwarder = new TokenForwarder(null, messagesPerRequest * insert.Bytes, messagesPerEntry * (int)insert.Bytes);
+
+        var limited = forwarder.Limit([insert, insert]).Cast<InsertBody>();
+
+        Assert.Equal([(s_rows, fields), (s_rows, fields)], limited.Select(message => (message.Rows, message.Texts.Length)));
+    }
+
+    private static AnalyzedTexts OneRow()
+    {
+        var writer = new AnalyzedTextsWriter(new FieldId(101), expectedEntries: 1);
+        writer.AddOccurrence(writer.AddToken("fox"), 0);
+        writer.EndRow();
+        return writer.ToTexts();
+    }
+}
