@@ -35,7 +35,6 @@ public partial class MilvusCollection<TKey, TRecord>
         ArgumentNullException.ThrowIfNull(filter);
         ArgumentOutOfRangeException.ThrowIfLessThan(top, 1);
         options ??= new();
-        var fields = _mapper.OutputFields(options.IncludeVectors);
         var order = options.OrderBy?.Invoke(new()).Values
             .Select(o => (OperandBinder.SortField(o.PropertySelector, _mapper), o.Ascending)).ToList();
         if (FilterTranslator.Translate(filter, _mapper) is not { } template)
@@ -44,26 +43,43 @@ public partial class MilvusCollection<TKey, TRecord>
         }
 
         var count = int.CreateSaturating((long)options.Skip + top);
-        var level = _options.ConsistencyLevel;
-        if (order is null or [])
-        {
-            var read = 0;
-            await foreach (var page in _remote.QueryAsync(template, fields, count, level, cancellationToken).ConfigureAwait(false))
-            {
-                foreach (var record in _mapper.Read<TRecord>(page, options.IncludeVectors).Where(_ => read++ >= options.Skip))
-                {
-                    yield return record;
-                }
-            }
-
-            yield break;
-        }
-
-        var records = ReadSortedAsync(
-            template, new SortOrder(_mapper.Key, order), options.Skip, count, options.IncludeVectors, cancellationToken);
+        var records = order is null or []
+            ? ReadInKeyOrderAsync(template, options.Skip, top, options.IncludeVectors, cancellationToken)
+            : ReadSortedAsync(template, new SortOrder(_mapper.Key, order), options.Skip, count, options.IncludeVectors, cancellationToken);
         await foreach (var record in records.ConfigureAwait(false))
         {
             yield return record;
+        }
+    }
+
+    private async IAsyncEnumerable<TRecord> ReadInKeyOrderAsync(
+        FilterTemplate filter, int skip, int top, bool includeVectors, [EnumeratorCancellation] CancellationToken ct)
+    {
+        var level = _options.ConsistencyLevel;
+        var rest = filter;
+
+        // An offset works only for one page within the server's result window. Any other read starts after the last skipped key.
+        while (skip > 0 && (top > RemoteCollection.PageRows || skip > WindowMax - top))
+        {
+            var skipped = Math.Min(skip, WindowMax);
+            var last = await _remote.QueryAsync(rest, [_mapper.Key.Name], offset: skipped - 1, limit: 1, level, ct)
+                .SingleAsync(ct).ConfigureAwait(false);
+            if (_mapper.Key.ReadStored(last) is not [{ } key])
+            {
+                yield break;
+            }
+
+            rest = filter.AfterKey(_mapper.Key, key);
+            skip -= skipped;
+        }
+
+        var fields = _mapper.OutputFields(includeVectors);
+        await foreach (var page in _remote.QueryAsync(rest, fields, skip, top, level, ct).ConfigureAwait(false))
+        {
+            foreach (var record in _mapper.Read<TRecord>(page, includeVectors))
+            {
+                yield return record;
+            }
         }
     }
 
@@ -122,7 +138,7 @@ public partial class MilvusCollection<TKey, TRecord>
         {
             var found = new Dictionary<object, TRecord>();
             var pages = _remote.QueryAsync(
-                filter.WithKeys(_mapper.Key, wanted), fields, RemoteCollection.PageRows, _options.ConsistencyLevel, ct);
+                filter.WithKeys(_mapper.Key, wanted), fields, offset: 0, RemoteCollection.PageRows, _options.ConsistencyLevel, ct);
             await foreach (var page in pages.ConfigureAwait(false))
             {
                 foreach (var (key, record) in _mapper.Key.ReadStored(page).Zip(_mapper.Read<TRecord>(page, includeVectors)))

@@ -77,6 +77,12 @@ public sealed class RecordTests(Database db)
 
         Assert.Equal(ids, await notes.GetAsync(n => n.Year >= 0, int.MaxValue).IdsAsync());
         Assert.Equal(ids[16_500..16_510], await notes.GetAsync(n => true, 10, new() { Skip = 16_500 }).IdsAsync());
+        var recent = all.Where(n => n.Year >= 10).Select(n => n.Id).ToList();
+        foreach (var (skip, top) in new[] { (1, 1_001), (16_374, 10), (16_375, 10), (16_400, int.MaxValue), (int.MaxValue, 1) })
+        {
+            Assert.Equal(recent.Skip(skip).Take(top), await notes.GetAsync(n => n.Year >= 10, top, new() { Skip = skip }).IdsAsync());
+        }
+
         Assert.Equal(ids, await notes.GetAsync(ids).IdsAsync());
         Assert.Equal(
             all.OrderByDescending(n => n.Year).Skip(16_400).Take(20).Select(n => n.Id),

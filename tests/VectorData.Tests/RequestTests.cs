@@ -43,6 +43,20 @@ public sealed class RequestTests : IDisposable
     }
 
     [Theory]
+    [InlineData(9_000, 100, "9000", "100")]
+    [InlineData(9_000, 5_000, "8999", "1")]
+    [InlineData(20_000, 100, "16383", "1")]
+    public async Task Skipped_records_are_not_requested(int skip, int top, string offset, string limit)
+    {
+        var notes = new MilvusCollection<long, Note>(_client, "notes");
+
+        var request = await SentAsync(notes.GetAsync(n => true, top, new() { Skip = skip }), Wire.QueryRequest.Parser);
+
+        var parameters = request.QueryParams.ToDictionary(p => p.Key, p => p.Value);
+        Assert.Equal((offset, limit), (parameters["offset"], parameters["limit"]));
+    }
+
+    [Theory]
     [InlineData(null, "Strong")]
     [InlineData(ConsistencyLevel.Eventually, "Eventually")]
     public async Task Reads_are_strongly_consistent_unless_the_options_relax_that(ConsistencyLevel? option, string expected)

@@ -9,5 +9,11 @@ internal sealed record FilterTemplate(string Text, Dictionary<string, object> Pa
 
     /// <summary>Restricts the filter to the rows with these keys, of which there must be at least one.</summary>
     public FilterTemplate WithKeys(ScalarField key, object[] storedKeys) =>
-        new($"{key.Name} in {{keys}}{(Text.Length == 0 ? "" : $" and ({Text})")}", new(Parameters) { ["keys"] = storedKeys });
+        And($"{key.Name} in {{keys}}", "keys", storedKeys);
+
+    /// <summary>Restricts the filter to the rows with a greater key.</summary>
+    public FilterTemplate AfterKey(ScalarField key, object storedKey) => And($"{key.Name} > {{after}}", "after", storedKey);
+
+    private FilterTemplate And(string condition, string parameter, object value) =>
+        new(Text.Length == 0 ? condition : $"{condition} and ({Text})", new(Parameters) { [parameter] = value });
 }

@@ -75,8 +75,8 @@ internal sealed class IntegerKeys(RemoteCollection remote, RecordMapper mapper, 
     {
         var filter = FilterTemplate.All.WithKeys(mapper.Key, [.. keys.Cast<object>()]);
         var stored = new HashSet<long>();
-        await foreach (var page in remote.QueryAsync(filter, [mapper.Key.Name], RemoteCollection.PageRows, ConsistencyLevel.Strong, ct)
-            .ConfigureAwait(false))
+        var pages = remote.QueryAsync(filter, [mapper.Key.Name], offset: 0, RemoteCollection.PageRows, ConsistencyLevel.Strong, ct);
+        await foreach (var page in pages.ConfigureAwait(false))
         {
             stored.UnionWith(page.OfType<FieldData<long>>().SelectMany(column => column.Data));
         }

@@ -78,13 +78,18 @@ internal sealed class RemoteCollection
     public Task DeleteAsync(FilterTemplate filter, CancellationToken ct) =>
         RunLoadedAsync("Delete", c => c.DeleteAsync(filter.Text, filter.Parameters, cancellationToken: ct), ct);
 
-    /// <summary>Reads the matching rows page by page, up to the limit if there is one.</summary>
+    /// <summary>Reads the matching rows page by page, in key order. An offset needs a limit of at most one page.</summary>
     public async IAsyncEnumerable<IReadOnlyList<FieldData>> QueryAsync(
-        FilterTemplate filter, List<string> fields, int? limit, ConsistencyLevel level, [EnumeratorCancellation] CancellationToken ct)
+        FilterTemplate filter, List<string> fields, int offset, int limit, ConsistencyLevel level,
+        [EnumeratorCancellation] CancellationToken ct)
     {
         var parameters = new QueryParameters
         {
-            FilterTemplates = filter.Parameters, OutputFields = fields, Limit = limit, ConsistencyLevel = level,
+            FilterTemplates = filter.Parameters,
+            OutputFields = fields,
+            Offset = offset > 0 ? offset : null,
+            Limit = limit,
+            ConsistencyLevel = level,
         };
         if (limit <= PageRows)
         {
