@@ -66,7 +66,8 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         }
 
         shard.IndexValues(ValueIndexes.Of(record));
-        var wanted = Flushed(view, record).OrderBy(s => s.Id.Value).ToList();
+        var partitions = LivePartitions(record);
+        var wanted = Flushed(view, partitions).OrderBy(s => s.Id.Value).ToList();
         var loaded = 0;
         var toVerify = wanted.FindAll(s => (parts.Store.IsLocal && lazy.Preloads) || parts.Damage.IsSuspect(s));
         _damagedDeletes = await parts.Damage.FindAsync(
@@ -105,7 +106,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             segments.ToList().ForEach(s => s.Release());
         }
 
-        foreach (var empty in Outputs(view, record).Where(s => s.State == SegmentState.Dropped))
+        foreach (var empty in Outputs(view, partitions).Where(s => s.State == SegmentState.Dropped))
         {
             shard.PublishCold(NewStored(filesOf(empty), lineage));
         }
@@ -115,7 +116,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             toVerify.ForEach(s => parts.Damage.Suspects.TryRemove(s.Id, out _));
         }
 
-        ReleaseObsolete(view, record, lineage);
+        ReleaseObsolete(view, partitions, lineage);
         _damagedAtStart = [.. damaged.Select(s => s.Record.ManifestPath)];
         return new TargetDamage([.. damaged], _damagedDeletes);
     }
@@ -176,15 +177,17 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         }
 
         shard.IndexValues(ValueIndexes.Of(record));
+        var partitions = LivePartitions(record);
         var lineage = LineageOf(view);
-        ReleaseObsolete(view, record, lineage);
+        ReleaseObsolete(view, partitions, lineage);
         // Check the damaged delete files again, because they may have been repaired. Until then, their deletes exist only in the log.
         _damagedDeletes = await parts.Damage.FindAsync(view.DeleteFilesOf(channel).Values.Where(IsDamaged), ct);
         await parts.Damage.ReportAsync(_damagedDeletes, ct);
         var (hasRows, hasIndexes) = (_damagedDeletes.Count == 0, true);
         var filesOf = FilesIn(view);
         UpdateStored(view, filesOf, lineage);
-        foreach (var segment in Flushed(view, record).Concat(Outputs(view, record).Where(s => s.State == SegmentState.Dropped)))
+        var resident = new ResidentSegments(shard);
+        foreach (var segment in Flushed(view, partitions).Concat(Outputs(view, partitions).Where(s => s.State == SegmentState.Dropped)))
         {
             try
             {
@@ -200,7 +203,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
                     hasIndexes &= await HandOffAsync(NewStored(filesOf(segment), lineage), record, delay, ct);
                 }
-                else if (shard.Snapshot.Sealed.FirstOrDefault(s => s.Id == segment.Id) is { } present && present.TryAcquire())
+                else if (resident.Find(segment.Id) is { } present && present.TryAcquire())
                 {
                     hasIndexes &= await LoadIndexesAsync(present, record, delay, ct);
                 }
@@ -403,21 +406,21 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         return lineage;
     }
 
-    private IEnumerable<SegmentRecord> Flushed(CatalogSnapshot view, CollectionRecord record) =>
+    private IEnumerable<SegmentRecord> Flushed(CatalogSnapshot view, HashSet<PartitionId> partitions) =>
         view.SegmentsOf(collection).Values
-            .Where(s => s.Channel == channel && s.State == SegmentState.Flushed && IsPresent(record, s.Partition));
+            .Where(s => s.Channel == channel && s.State == SegmentState.Flushed && partitions.Contains(s.Partition));
 
-    private IEnumerable<SegmentRecord> Outputs(CatalogSnapshot view, CollectionRecord record) =>
-        view.SegmentsOf(collection).Values.Where(s => s.Channel == channel && Lineage.IsOutput(s) && IsPresent(record, s.Partition));
+    private IEnumerable<SegmentRecord> Outputs(CatalogSnapshot view, HashSet<PartitionId> partitions) =>
+        view.SegmentsOf(collection).Values.Where(s => s.Channel == channel && Lineage.IsOutput(s) && partitions.Contains(s.Partition));
 
-    private static bool IsPresent(CollectionRecord record, PartitionId partition) =>
-        record.Partitions.Any(p => p.Id == partition && p.State != DdlState.Dropping);
+    private static HashSet<PartitionId> LivePartitions(CollectionRecord record) =>
+        [.. record.Partitions.Where(p => p.State != DdlState.Dropping).Select(p => p.Id)];
 
     /// <summary>
     /// Releases dropped segments. A compacted segment stays until its output replaces it. If the view no longer identifies that output,
     /// this throws and the shard is reloaded.
     /// </summary>
-    private void ReleaseObsolete(CatalogSnapshot view, CollectionRecord record, Lineage lineage)
+    private void ReleaseObsolete(CatalogSnapshot view, HashSet<PartitionId> partitions, Lineage lineage)
     {
         var known = view.SegmentsOf(collection);
         foreach (var dropped in known.Values.Where(
@@ -427,11 +430,12 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             Log.Released(logger, channel, dropped.Id);
         }
 
-        var replaced = Outputs(view, record).SelectMany(lineage.AncestorsOf).ToHashSet();
+        var replaced = Outputs(view, partitions).SelectMany(lineage.AncestorsOf).ToHashSet();
         foreach (var segment in shard.Snapshot.Stored.Where(
-            s => !known.TryGetValue(s.Id, out var r) || r.State != SegmentState.Flushed || !IsPresent(record, s.Partition)))
+            s => !known.TryGetValue(s.Id, out var r) || r.State != SegmentState.Flushed || !partitions.Contains(s.Partition)))
         {
-            if (!IsPresent(record, segment.Partition) || (known.TryGetValue(segment.Id, out var now) && now.State == SegmentState.Dropped))
+            if (!partitions.Contains(segment.Partition)
+                || (known.TryGetValue(segment.Id, out var now) && now.State == SegmentState.Dropped))
             {
                 shard.Release(segment.Id);
                 Log.Released(logger, channel, segment.Id);
@@ -444,7 +448,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         }
 
         var checkpoint = view.CheckpointOf(channel)?.Position ?? LogPosition.Beginning;
-        foreach (var growing in shard.Snapshot.Growing.Where(g => !replaced.Contains(g.Id) && IsPresent(record, g.Partition)))
+        foreach (var growing in shard.Snapshot.Growing.Where(g => !replaced.Contains(g.Id) && partitions.Contains(g.Partition)))
         {
             // All rows below the checkpoint are flushed, so a segment that starts there and has no record was compacted and removed.
             if (known.TryGetValue(growing.Id, out var now) ? now.State == SegmentState.Compacted : shard.StartOf(growing.Id) < checkpoint)
@@ -452,6 +456,25 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
                 throw MiniMilvusException.Unavailable(
                     $"{channel}: segment {growing.Id} was flushed and compacted, and its successor is no longer known");
             }
+        }
+    }
+
+    /// <summary>Finds a sealed segment in the shard's current snapshot, without searching all of them for each id.</summary>
+    private sealed class ResidentSegments(LoadedShard shard)
+    {
+        private ImmutableArray<SealedSegment> _indexed;
+        private Dictionary<SegmentId, SealedSegment> _byId = [];
+
+        public SealedSegment? Find(SegmentId id)
+        {
+            var current = shard.Snapshot.Sealed;
+            if (current != _indexed)
+            {
+                _indexed = current;
+                _byId = current.ToDictionary(s => s.Id);
+            }
+
+            return _byId.GetValueOrDefault(id);
         }
     }
 }
