@@ -31,6 +31,12 @@ internal static class JobPlanner
         var jobs = new List<Job>();
         foreach (var partition in candidates.Values.GroupBy(s => shard.HomeOf(s.Record.Partition)))
         {
+            // Every catalog change plans all partitions again, and most have one segment that needs nothing.
+            if (partition.Count() == 1 && PurgeTime(partition.First()) == Timestamp.Max)
+            {
+                continue;
+            }
+
             // Purge. Only much smaller segments are taken along, because the rows of all inputs but the largest are indexed again.
             var purgeAt = Timestamp.Later(shard.Now, partition.Min(PurgeTime));
             var purged = partition.Where(s => purgeAt < Timestamp.Max && PurgeTime(s) <= purgeAt).ToDictionary(s => s.Record.Id);
