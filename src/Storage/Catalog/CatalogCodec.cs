@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -11,6 +12,9 @@ namespace MiniMilvus.Storage.Catalog;
 /// <summary>Values of the catalog's keys: JSON of the records in Core, numbers as text.</summary>
 public static class CatalogCodec
 {
+    /// <summary>A collection's record lists all its partitions, and every DDL step and segment commit reads it.</summary>
+    private static readonly ConditionalWeakTable<MetaEntry, CollectionRecord> s_decodedCollections = [];
+
     public static ReadOnlyMemory<byte> Encode(DatabaseRecord record) =>
         JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.DatabaseRecord);
 
@@ -66,7 +70,8 @@ public static class CatalogCodec
 
     public static DatabaseRecord Database(MetaEntry entry) => Decode(entry, CatalogJson.Default.DatabaseRecord);
 
-    public static CollectionRecord Collection(MetaEntry entry) => Decode(entry, CatalogJson.Default.CollectionRecord);
+    public static CollectionRecord Collection(MetaEntry entry) =>
+        s_decodedCollections.GetValue(entry, static stored => Decode(stored, CatalogJson.Default.CollectionRecord));
 
     public static AccessRecord Access(MetaEntry entry) => InitialGrants.RemoveFrom(Decode(entry, CatalogJson.Default.AccessRecord));
 

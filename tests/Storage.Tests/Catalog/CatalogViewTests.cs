@@ -49,6 +49,15 @@ public sealed class CatalogViewTests
         Id = new SegmentId(id), Collection = Books, Partition = new PartitionId(1), Channel = Channel, State = SegmentState.Growing,
     };
 
+    [Fact]
+    public void Collection_entry_is_decoded_once()
+    {
+        var entry = new MetaEntry(CatalogKeys.Collection(Books), CatalogCodec.Encode(Collection("books")), 1, 1, 1, 0);
+
+        Assert.Same(CatalogCodec.Collection(entry), CatalogCodec.Collection(entry));
+        Assert.Equal("novels", CatalogCodec.Collection(entry with { Value = CatalogCodec.Encode(Collection("novels")) }).Name);
+    }
+
     private static async Task<long> WriteAsync(IMetaStore store, params MetaOperation[] operations) =>
         (await store.TransactAsync([], [.. operations], None)).Revision;
 
