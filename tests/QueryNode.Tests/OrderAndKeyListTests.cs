@@ -226,7 +226,7 @@ public sealed class OrderAndKeyListTests
                 long[] values => new ScalarColumn<long>(field, DataType.Int64, Pick(values), valid),
                 float[] values => new ScalarColumn<float>(field, DataType.Float, Pick(values), valid),
                 double[] values => new ScalarColumn<double>(field, DataType.Double, Pick(values), valid),
-                _ => new StringColumn(field, Pick(s_texts), valid),
+                _ => new StringColumn(field, Pick(s_texts), valid).Pack(),
             };
 
             T[] Pick<T>(T[] values) => Array.ConvertAll(rows, n => values[_choices[type][n] ?? (n % values.Length)]);

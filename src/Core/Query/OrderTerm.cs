@@ -32,7 +32,7 @@ internal readonly record struct OrderTerm(FieldId Field, bool IsDescending = fal
         return NullsFirst ? -nullsLast : nullsLast;
     }
 
-    /// <summary>Skips the numbers that sort after a bound, with vector instructions. The filler of a null counts as a number.</summary>
+    /// <summary>Skips the numbers or texts that sort after a bound. The filler of a null counts as a value.</summary>
     /// <returns>How many rows, from <paramref name="first"/> on, can be skipped. For other types that is none.</returns>
     public int CountAfter(EncodedKey bound, Column column, int first, int count) => column switch
     {
@@ -40,8 +40,27 @@ internal readonly record struct OrderTerm(FieldId Field, bool IsDescending = fal
         ScalarColumn<int> c => CountAfter(c.Values.Span.Slice(first, count), (int)bound.Number),
         ScalarColumn<double> c => CountAfter(c.Values.Span.Slice(first, count), Decode(bound.Number)),
         ScalarColumn<float> c => CountAfter(c.Values.Span.Slice(first, count), (float)Decode(bound.Number)),
+        StringColumn { Packed: { } texts } when count > 0 => CountTextsAfter(texts, first, count, bound.Utf8),
         _ => 0,
     };
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private int CountTextsAfter(PackedValues texts, int first, int count, ReadOnlySpan<byte> bound)
+    {
+        var bytes = texts.Read(first, count, out var offsets);
+        var skipped = 0;
+        for (; skipped + 1 < offsets.Length; skipped++)
+        {
+            var text = bytes[(offsets[skipped] - offsets[0])..(offsets[skipped + 1] - offsets[0])];
+            var order = text.SequenceCompareTo(bound);
+            if (IsDescending ? order >= 0 : order <= 0)
+            {
+                break;
+            }
+        }
+
+        return skipped;
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private int CountAfter<T>(ReadOnlySpan<T> values, T bound)
