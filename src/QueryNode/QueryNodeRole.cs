@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
@@ -257,7 +259,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         if (filter.Expression is not { } parsed)
         {
-            return filter.IsNone ? null : CompileText(filter.Text, schema);
+            return filter switch
+            {
+                { IsNone: true } => null,
+                { Encoded: { } encoded } => CompileEncoded(encoded, schema),
+                _ => CompileText(filter.Text, schema),
+            };
         }
 
         // Several nodes in one process may share a filter, and each has its own metrics.
@@ -268,6 +275,15 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         return compiled;
+    }
+
+    private CompiledFilter? CompileEncoded(byte[] encoded, CollectionSchema schema)
+    {
+        return encoded.Length > PlanCache<CompiledFilter>.KeyLengthMax
+            ? Decode()
+            : _filters.GetOrParse(schema, ["encoded", Encoding.Latin1.GetString(encoded)], Decode);
+
+        CompiledFilter Decode() => CompiledFilter.Of(FilterDecoder.Decode(encoded, schema), _metrics.RowsScanned.Add);
     }
 
     private CompiledFilter? CompileText(string text, CollectionSchema schema) =>

@@ -9,7 +9,7 @@ namespace MiniMilvus.Core.Expressions;
 /// A filter, parsed and checked against a schema: Milvus's boolean expressions as an immutable tree. A node is true, false or unknown for a
 /// row, as in SQL: whatever touches a null field is unknown, and only rows for which the root is true match. Inside a JSON document nothing
 /// is unknown: what is missing there is unequal to everything (<see cref="FilterValueKind.Missing"/>). Templates are already filled in, and
-/// <see cref="ToText"/> renders the text for query nodes in other processes, which read it with <see cref="ParseWritten"/>.
+/// <see cref="FilterEncoder"/> sends the tree to query nodes in other processes.
 /// </summary>
 public abstract record FilterExpression
 {

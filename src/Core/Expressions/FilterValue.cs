@@ -72,8 +72,11 @@ public readonly record struct FilterValue
 
         // 1 and 1.0 are one number.
         var same = elements.Select(e => e.Kind == FilterValueKind.Float && AreEqual(e, Of((long)e.Number)) ? Of((long)e.Number) : e);
-        return new(FilterValueKind.Array, 0, FilterWriter.Write([.. same]));
+        return OfArrayText(FilterWriter.Write([.. same]));
     }
+
+    /// <summary>Restores an array from its <see cref="Text"/>.</summary>
+    internal static FilterValue OfArrayText(string text) => new(FilterValueKind.Array, 0, text);
 
     /// <summary>Null unless this is a string that UTF-8 can represent. An escape can spell half of a surrogate pair.</summary>
     internal byte[]? ToUtf8()

@@ -22,6 +22,12 @@ internal sealed class QueryNodeGrpcService(IQueryNode node, IGrowingGraphs graph
         RpcErrors.ServeAsync(async () =>
             QueryWire.ToWire(await node.RetrieveAsync(QueryWire.FromWire(request), context.CancellationToken)));
 
+    public override Task<SearchResponse> SearchWhere(Contracts.Internal.Query.SearchRequest request, ServerCallContext context) =>
+        Search(request, context);
+
+    public override Task<RetrieveResponse> RetrieveWhere(Contracts.Internal.Query.RetrieveRequest request, ServerCallContext context) =>
+        Retrieve(request, context);
+
     public override Task<ReachResponse> Reach(ReachRequest request, ServerCallContext context) => RpcErrors.ServeAsync(async () =>
         new ReachResponse
         {

@@ -17,13 +17,14 @@ namespace MiniMilvus.Transport;
 /// <summary>Searches and their results on the wire between proxy and query node.</summary>
 internal static class QueryWire
 {
-    public static Wire.SearchRequest ToWire(Core.Query.SearchRequest r)
+    /// <param name="encodedFilter">Replaces the filter's text. Only a method that an older node lacks may carry it.</param>
+    public static Wire.SearchRequest ToWire(Core.Query.SearchRequest r, byte[]? encodedFilter = null)
     {
         var wire = new Wire.SearchRequest
         {
             Collection = r.Collection.Value, VectorField = r.VectorField.Value, Metric = (int)r.Metric, TopK = r.TopK,
                 Queries = Floats(r.Queries.Span),
-            QueryCount = r.QueryCount, Filter = r.Filter, Guarantee = r.Guarantee.Value, Ef = r.Ef, RefineK = r.RefineK,
+            QueryCount = r.QueryCount, Guarantee = r.Guarantee.Value, Ef = r.Ef, RefineK = r.RefineK,
             IgnoreGrowing = r.IgnoreGrowing,
             IsExact = r.IsExact, Probes = r.Probes, IsPage = r.IsPage, SchemaVersion = r.SchemaVersion, IsByElement = r.IsByElement,
             CountsTerms = r.CountsTerms, Statistics = ToWire(r.Statistics), User = r.Options.User ?? "",
@@ -33,6 +34,15 @@ internal static class QueryWire
         wire.Partitions.AddRange(r.Partitions.Select(p => p.Value));
         wire.ByteQueries.AddRange(r.ByteQueries.Select(q => UnsafeByteOperations.UnsafeWrap(q)));
         wire.OutputFields.AddRange(r.OutputFields.Select(f => f.Value));
+        if (encodedFilter is null)
+        {
+            wire.Filter = r.Filter;
+        }
+        else
+        {
+            wire.EncodedFilter = UnsafeByteOperations.UnsafeWrap(encodedFilter);
+        }
+
         if (r.Radius is { } radius)
         {
             wire.Radius = radius;
@@ -70,7 +80,7 @@ internal static class QueryWire
         Queries = Floats(r.Queries),
         QueryCount = r.QueryCount,
         ByteQueries = [.. r.ByteQueries.Select(q => q.Memory)],
-        Filter = r.Filter,
+        Where = r.HasEncodedFilter ? new ReadFilter(r.EncodedFilter.ToByteArray()) : new ReadFilter(r.Filter),
         OutputFields = [.. r.OutputFields.Select(f => new FieldId(f))],
         SchemaVersion = r.SchemaVersion,
         Guarantee = new Timestamp(r.Guarantee),
@@ -117,11 +127,12 @@ internal static class QueryWire
         Statistics = FromWire(r.Statistics),
     };
 
-    public static Wire.RetrieveRequest ToWire(Core.Query.RetrieveRequest r)
+    /// <inheritdoc cref="ToWire(Core.Query.SearchRequest, byte[])"/>
+    public static Wire.RetrieveRequest ToWire(Core.Query.RetrieveRequest r, byte[]? encodedFilter = null)
     {
         var wire = new Wire.RetrieveRequest
         {
-            Collection = r.Collection.Value, Filter = r.Filter, Guarantee = r.Guarantee.Value, Offset = r.Offset, CountOnly = r.CountOnly,
+            Collection = r.Collection.Value, Guarantee = r.Guarantee.Value, Offset = r.Offset, CountOnly = r.CountOnly,
             IsExact = r.IsExact, IgnoreGrowing = r.IgnoreGrowing, SchemaVersion = r.SchemaVersion, PageBytes = r.PageBytes,
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
@@ -133,6 +144,15 @@ internal static class QueryWire
         foreach (var term in r.Order?.Terms ?? [])
         {
             wire.Order.Add(new OrderField { Field = term.Field.Value, IsDescending = term.IsDescending, NullsFirst = term.NullsFirst });
+        }
+
+        if (encodedFilter is null)
+        {
+            wire.Filter = r.Filter;
+        }
+        else
+        {
+            wire.EncodedFilter = UnsafeByteOperations.UnsafeWrap(encodedFilter);
         }
 
         if (r.Limit is { } limit)
@@ -148,7 +168,7 @@ internal static class QueryWire
         Collection = new CollectionId(r.Collection),
         Channels = [.. r.Channels.Select(c => new VChannel(c))],
         Partitions = [.. r.Partitions.Select(p => new PartitionId(p))],
-        Filter = r.Filter,
+        Where = r.HasEncodedFilter ? new ReadFilter(r.EncodedFilter.ToByteArray()) : new ReadFilter(r.Filter),
         OutputFields = [.. r.OutputFields.Select(f => new FieldId(f))],
         SchemaVersion = r.SchemaVersion,
         Guarantee = new Timestamp(r.Guarantee),
