@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
@@ -28,9 +29,9 @@ public sealed class PageCacheTests
     public static IEnumerable<object[]> Differences => s_differences.Keys.Select(name => new object[] { name });
 
     [Theory]
-    [InlineData("", 2)]
-    [InlineData("color == 'red'", 2)]
-    [InlineData("id < 100", 1)]
+    [InlineData("", 4)]
+    [InlineData("color == 'red'", 3)]
+    [InlineData("id < 100", 2)]
     public async Task All_pages_take_few_scans_despite_writes(string filter, int scansExpected)
     {
         await using var world = await FilledAsync();
@@ -58,9 +59,38 @@ public sealed class PageCacheTests
     public async Task Hits_serve_no_other_user_or_query(string difference)
     {
         await using var world = await FilledAsync();
-        var after = EndOf(await PageAsync(world, after: null));
+        var after = await EndOfSecondPageAsync(world);
         Assert.Equal(0, (await PageAsync(world, after)).Cost.DistancesComputed);
         Assert.NotEqual(0, (await PageAsync(world, after, s_differences[difference])).Cost.DistancesComputed);
+    }
+
+    [Theory]
+    [InlineData("", 1, true), InlineData("", Size, false), InlineData("id >= 0", 1, false)]
+    public async Task First_page_looks_ahead_only_if_that_is_cheap_beside_its_scan(string filter, int size, bool looksAhead)
+    {
+        await using var world = await FilledAsync();
+        SearchRequest Sized(SearchRequest request) => request with { TopK = size, Filter = filter };
+        var second = await PageAsync(world, EndOf(await PageAsync(world, after: null, Sized)), Sized);
+        Assert.Equal(looksAhead, second.Cost.DistancesComputed == 0);
+    }
+
+    [Fact]
+    public async Task Encoded_filters_select_their_own_rows_and_pages()
+    {
+        await using var world = await FilledAsync();
+        var after = await EndOfSecondPageAsync(world, Encoded("id >= 0"));
+        Assert.Equal(0, (await PageAsync(world, after, Encoded("id >= 0"))).Cost.DistancesComputed);
+
+        string[] filters = ["id % 2 == 0", "id % 2 == 1", $"id in [{string.Join(',', Enumerable.Range(100, 500))}]"];
+        foreach (var filter in filters.SelectMany(text => Enumerable.Repeat(text, 3))) // The third use finds a compiled filter.
+        {
+            var expected = World.Keys((await PageAsync(world, after, r => r with { Filter = filter })).Keys);
+            Assert.Equal(Size, expected.Count);
+            Assert.Equal(expected, World.Keys((await PageAsync(world, after, Encoded(filter))).Keys));
+        }
+
+        static Func<SearchRequest, SearchRequest> Encoded(string text) =>
+            request => request with { Where = new ReadFilter(FilterEncoder.Encode(FilterExpression.Parse(text, World.Schema)!)) };
     }
 
     [Fact]
@@ -102,8 +132,8 @@ public sealed class PageCacheTests
         await using var world = await FilledAsync();
         var input = await world.FlushAsync(1);
         await world.Journal.WaitAsync(6003);
-        var expected = World.Keys((await world.SearchAsync(At, World.VectorOf(-5), 2 * Size)).Keys).Skip(Size).ToList();
-        var after = EndOf(await PageAsync(world, after: null));
+        var expected = World.Keys((await world.SearchAsync(At, World.VectorOf(-5), 3 * Size)).Keys).Skip(2 * Size).ToList();
+        var after = await EndOfSecondPageAsync(world);
 
         await world.FlipAsync(await world.WriteCompactedAsync(7, [1]), input);
         await world.Journal.WaitAsync(6003, 2);
@@ -120,7 +150,7 @@ public sealed class PageCacheTests
         var later = 5000UL << Timestamp.LogicalBits;
         world.Tick(later);
         SearchRequest AtLater(SearchRequest request) => request with { Guarantee = new Timestamp(world.Base + later) };
-        var after = EndOf(await PageAsync(world, after: null, AtLater));
+        var after = await EndOfSecondPageAsync(world, AtLater);
 
         await world.PutAsync(world.Record with { Properties = world.Record.Properties.SetItem(TimeToLive.Property, "1") });
         Assert.Empty((await PageAsync(world, after, AtLater)).Scores);
@@ -189,6 +219,10 @@ public sealed class PageCacheTests
             var page = request with { IsPage = true, IsExact = true, After = after };
             return change?.Invoke(page) ?? page;
         });
+
+    /// <summary>With so few rows, the second page is the first that looks ahead.</summary>
+    private static async Task<SearchPlace> EndOfSecondPageAsync(World world, Func<SearchRequest, SearchRequest>? change = null) =>
+        EndOf(await PageAsync(world, EndOf(await PageAsync(world, after: null, change)), change));
 
     private static SearchPlace EndOf(SearchResult page) => new(page.Scores[^1], RowBatch.KeyOf(page.Keys, page.Keys.Count - 1));
 

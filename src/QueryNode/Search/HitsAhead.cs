@@ -20,6 +20,9 @@ internal sealed class HitsAhead(SearchRequest scan, Hit[] hits, CollectionRecord
 
     public int Count => hits.Length;
 
+    /// <summary>Whether the hits are the best of all, as opposed to those after some page.</summary>
+    public bool IsFromStart => _start is null;
+
     public long CountBytes() => FixedBytes + ((long)SourceBytes * _sources.Length)
         + hits.Sum(hit => Unsafe.SizeOf<Hit>() + (hit.Row.Key.Text is { } text ? StringBytes + (2L * text.Length) : 0));
 
@@ -50,12 +53,16 @@ internal sealed class HitsAhead(SearchRequest scan, Hit[] hits, CollectionRecord
             return false;
         }
 
+        Fill(page, size, first);
+        return true;
+    }
+
+    public void Fill(TopHits page, int size, int first)
+    {
         foreach (var hit in hits.AsSpan(first, Math.Min(size, hits.Length - first)))
         {
             page.Offer(hit);
         }
-
-        return true;
     }
 
     /// <summary>Leaves out the segments that began after the read's timestamp, so that later writes invalidate nothing.</summary>

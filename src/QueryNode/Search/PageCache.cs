@@ -6,8 +6,9 @@ namespace MiniMilvus.QueryNode.Search;
 /// Keeps the hits that search iterators have found beyond their current page, so that one scan serves many pages. It is only a cache: the
 /// token holds an iterator's whole state, and a page that is not found here is scanned for (Q20).
 /// <code>
-/// page of 100    1       2 … 16    17      18 … 80    81
-/// scan finds     1,600   none      6,400   none       16,384
+/// page of 100                  1       2       3 … 10    11      12 … 40    41
+/// a scan of many rows finds    1,000   none    none      4,000   none       16,000
+/// any other search finds       100     1,000   none      4,000   none       16,000
 /// </code>
 /// </summary>
 internal sealed class PageCache(MemoryBudget memory, TimeProvider time)
@@ -17,7 +18,11 @@ internal sealed class PageCache(MemoryBudget memory, TimeProvider time)
 
     public static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(1);
 
-    private const int FirstPages = 16, Growth = 4;
+    private const int Pages = 10, Growth = 4;
+
+    /// <summary>A first page finds at most one hit for this many rows that it scans, which adds little to its cost.</summary>
+    private const int RowsPerFirstHit = 64;
+
     private const long BytesMax = 64 << 20;
 
     private readonly MemoryQuota _quota = memory.NewQuota(Math.Min(BytesMax, memory.BytesMax / 64));
@@ -29,13 +34,15 @@ internal sealed class PageCache(MemoryBudget memory, TimeProvider time)
 
     public long UsedBytes => _quota.Used;
 
-    /// <summary>How many hits a scan should find for a page of this size.</summary>
+    /// <summary>How many hits a scan should find for a first page. Many iterators stop there, so it must not pay for later pages.</summary>
+    /// <param name="scannedRows">The rows that it scores in any case, however few hits it wants.</param>
+    public int FirstHitsToFind(int size, long scannedRows) =>
+        Limited(Math.Min((long)Pages * size, scannedRows / RowsPerFirstHit), size);
+
+    /// <summary>How many hits a scan should find for a later page of this size.</summary>
     /// <param name="previous">The result of the iterator's last scan, if it is known.</param>
-    public int HitsToFind(int size, HitsAhead? previous)
-    {
-        var ahead = Math.Max((long)FirstPages * size, Growth * (previous?.Count ?? 0));
-        return memory.Pressure > 0 ? size : (int)Math.Max(size, Math.Min(ahead, HitsMax));
-    }
+    public int HitsToFind(int size, HitsAhead? previous) =>
+        Limited(Math.Max((long)Pages * size, Growth * (previous?.Count ?? 0)), size);
 
     public HitsAhead? Find(PageKey key)
     {
@@ -90,6 +97,8 @@ internal sealed class PageCache(MemoryBudget memory, TimeProvider time)
             }
         }
     }
+
+    private int Limited(long hits, int size) => memory.Pressure > 0 ? size : (int)Math.Max(size, Math.Min(hits, HitsMax));
 
     private void Remove(LinkedListNode<Entry> node)
     {

@@ -70,19 +70,38 @@ internal sealed class SearchJobs(
         }
         else
         {
-            var scan = request with { TopK = pages.HitsToFind(request.TopK, ahead) };
-            var found = await FindAsync(scan, ct);
-            pages.Keep(key, new HitsAhead(scan, [.. found[0]], collection, view));
-            foreach (var hit in found[0].Take(request.TopK))
+            // A scan from the start can use a heap and needs no second pass, which outweighs finding the earlier pages again.
+            var scan = request with { TopK = HitsToFind(ahead) };
+            var restarts = ahead is { IsFromStart: true } && scan.TopK >= 2L * ahead.Count;
+            if (!restarts || !(await ScanAsync(scan with { After = null })).TryFill(page, request.TopK))
             {
-                page.Offer(hit);
+                (await ScanAsync(scan)).Fill(page, request.TopK, first: 0);
             }
-
-            result.Add(found.Cost);
         }
 
         result.Add(0, page);
         return result;
+
+        async ValueTask<HitsAhead> ScanAsync(SearchRequest scan)
+        {
+            var found = await FindAsync(scan, ct);
+            var hits = new HitsAhead(scan, [.. found[0]], collection, view);
+            pages.Keep(key, hits);
+            result.Add(found.Cost);
+            return hits;
+        }
+    }
+
+    private int HitsToFind(HitsAhead? previous)
+    {
+        if (request.Options.After is not null)
+        {
+            return pages.HitsToFind(request.TopK, previous);
+        }
+
+        // A filter may leave few rows, and an inverted index skips the more rows the fewer hits are wanted.
+        var scansAllRows = view.Filter is null && _field.Type != DataType.SparseFloatVector;
+        return pages.FirstHitsToFind(request.TopK, scansAllRows ? view.Rows : 0);
     }
 
     private Task CountTermsAsync(ReadView part, CancellationToken ct) => TimeSlicedWork.RunAsync(part, isPlanShort: true,

@@ -75,8 +75,9 @@ public sealed class ColdReadTests
         var (after, pages, seen) = ((SearchPlace?)null, 0, new HashSet<PrimaryKey>());
         do
         {
+            var options = new SearchOptions { IsPage = true, After = after, User = $"{pages}" }; // A new user finds no cached hits.
             Task<SearchResult> AskAsync(QueryNodeRole node) => world.SearchAsync(50, World.VectorOf(1), 20, filter,
-                r => (metric == MetricType.L2 ? r : Sparse(r, metric)) with { IsPage = true, After = after }, node);
+                r => (metric == MetricType.L2 ? r : Sparse(r, metric)) with { Options = options }, node);
             var page = await AskAsync(world.Node);
             AssertSame(page, await AskAsync(lazy.Node));
             Assert.All(Enumerable.Range(0, page.Scores.Length), i => Assert.True(seen.Add(RowBatch.KeyOf(page.Keys, i)), "repeated key"));
