@@ -61,10 +61,17 @@ internal sealed class SpatialNode(SpatialFilter filter, bool isNegated) : RowNod
 
             // Geometries with disjoint bounding boxes satisfy none of the relations. Skip this shortcut for an empty filter shape, which
             // has no bounding box but can equal another empty geometry.
-            if (!_bounds.IsNull && !_bounds.Intersects(WktBounds.Of(wkt))) return false;
+            Envelope bounds = WktBounds.Of(wkt);
+            if (!_bounds.IsNull && !_bounds.Intersects(bounds)) return false;
+            if (IsInsideRectangle(bounds)) return filter.Predicate is SpatialPredicate.Intersects or SpatialPredicate.Within;
             return (prepared ??= new PreparedShape(_shape.Value, stop)).Evaluate(ParseWkt(wkt), Converse(filter.Predicate));
         };
     }
+
+    /// <summary>Whether the filter's shape is a rectangle, and a box is in its interior. Most matches of a map's viewport are.</summary>
+    private bool IsInsideRectangle(Envelope box) => !box.IsNull
+        && box.MinX > _bounds.MinX && box.MaxX < _bounds.MaxX && box.MinY > _bounds.MinY && box.MaxY < _bounds.MaxY
+        && _shape.Value is { IsRectangle: true, Area: > 0 }; // A ring that doubles back along two sides passes the first test.
 
     private static Geometry ParseWkt(string wkt) => new WKTReader().Read(wkt);
 

@@ -55,6 +55,11 @@ public sealed class FilterPropertyTests
     [InlineData("not st_isvalid(shape)", "4")]
     [InlineData("st_intersects(shape, 'GEOMETRYCOLLECTION (POINT Z (0 1 9), POINT (20.25 20.5))')", "1,4")]
     [InlineData("st_within(shape, 'POLYGON EMPTY')", "")]
+    [InlineData("st_within(shape, 'POLYGON ((-1 0, 30 0, 30 70, -1 70, -1 0))')", "1,3,4")]
+    [InlineData("st_touches(shape, 'POLYGON ((-1 0, 30 0, 30 70, -1 70, -1 0))')", "0")]
+    [InlineData("not st_intersects(shape, 'POLYGON ((-1 0, 30 0, 30 70, -1 70, -1 0))')", "2,5,6")]
+    [InlineData("st_intersects(shape, 'POLYGON ((-1 -1, 30 -1, 30 70, 30 -1, -1 -1))')", "")]
+    [InlineData("st_intersects(shape, 'POLYGON ((-1 -1, 30 -1, 30 70, -1 70, -1 -1), (19 19, 22 19, 22 22, 19 22, 19 19))')", "0,1,3")]
     public void Spatial_predicates_handle_distances_and_unusual_shapes(string filter, string expected)
     {
         string[] shapes =
