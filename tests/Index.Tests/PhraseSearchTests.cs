@@ -43,6 +43,8 @@ public sealed class PhraseSearchTests
             PhraseSearch.Run(query, token => tokens.Find(token), inMemory, found, default);
             Assert.All([found, stored.Find(query), MatchCold(cold, texts.Length, query)],
                 rows => Assert.True(expected.SequenceEqual(RowsOf(rows)), $"'{phrase}' ~{slop}"));
+            Assert.All([new PhraseSearch(query, token => tokens.Find(token), inMemory), stored.OpenPhrase(query)!], search => Assert.True(
+                expected.SequenceEqual(Enumerable.Range(0, search.End).Where(row => search.IsIn(row, default))), $"'{phrase}' ~{slop}"));
             matches += expected.Count;
         }
 

@@ -109,6 +109,30 @@ public sealed class OrderAndKeyListTests
         }
     }
 
+    [Fact]
+    public async Task Range_of_string_keys_equals_a_scan_and_tests_no_row()
+    {
+        Load(isText: true, hasDefaults: false, distinctKeys: 3000);
+        for (var cut = 0; cut < 20; cut++)
+        {
+            var key = _keys[_random.Next(Rows)];
+            var prefix = TextOf(key)[..^(cut % 5)];
+            bool HasPrefix(int n) => TextOf(_keys[n]).StartsWith(prefix, StringComparison.Ordinal);
+
+            _scanned = 0;
+            await CheckAsync($"id like '{prefix}%'", HasPrefix);
+            await CheckAsync($"id not like '{prefix}%'", n => !HasPrefix(n));
+            await CheckAsync($"id like '{prefix}x%'", _ => false);
+            await CheckAsync($"id > {Literal(key)}", n => _keys[n] > key);
+            await CheckAsync($"not ({Literal(key)} <= id)", n => _keys[n] < key);
+            Assert.Equal(0, _scanned);
+
+            await CheckAsync($"{Literal(key)} < id <= {Literal(key + 99)}", n => _keys[n] > key && _keys[n] <= key + 99);
+            await CheckAsync($"n < 50 or id like '{prefix}%'", n => n < 50 || HasPrefix(n));
+            await CheckAsync($"n < 5 and id like '{prefix}%'", n => n < 5 && HasPrefix(n));
+        }
+    }
+
     [Theory]
     [InlineData(new long[] { 7 })]
     [InlineData(new long[] { 1, -1, 0, 2 })]

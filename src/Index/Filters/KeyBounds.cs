@@ -27,6 +27,27 @@ internal sealed class KeyBounds
     /// <summary>The remaining conditions, which must all hold too.</summary>
     public IReadOnlyList<PredicateNode> Others => _others;
 
+    /// <summary>The part of an order whose keys are within the bounds.</summary>
+    /// <param name="order">Rows of <paramref name="keys"/>, sorted by key.</param>
+    public ReadOnlyMemory<int> Narrow(ReadOnlyMemory<int> order, Column keys)
+    {
+        if (Lower is { } lower) order = order[CountBelow(order.Span, keys, lower.Key, orEqual: !lower.IsInclusive)..];
+        return Upper is { } upper ? order[..CountBelow(order.Span, keys, upper.Key, orEqual: upper.IsInclusive)] : order;
+    }
+
+    private static int CountBelow(ReadOnlySpan<int> order, Column keys, EncodedKey key, bool orEqual)
+    {
+        int low = 0;
+        for (int high = order.Length; low < high;)
+        {
+            int middle = (low + high) >>> 1;
+            int comparison = EncodedKey.Of(keys, order[middle]).CompareTo(key);
+            (low, high) = comparison < 0 || (orEqual && comparison == 0) ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
+
     private void Add(FilterExpression filter, PredicateNode node)
     {
         if (filter is AndFilter all)

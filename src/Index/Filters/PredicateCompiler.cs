@@ -10,8 +10,12 @@ namespace MiniMilvus.Index.Filters;
 /// </summary>
 internal static class PredicateCompiler
 {
-    public static PredicateNode Compile(FilterExpression filter, bool isNegated) =>
-        KeyListNode.Of(filter, isNegated, CompileScan) ?? IndexedNode.Wrap(filter, CompileScan(filter, isNegated), isNegated);
+    public static PredicateNode Compile(FilterExpression filter, bool isNegated)
+    {
+        if (KeyListNode.Of(filter, isNegated, CompileScan) is { } list) return list;
+        PredicateNode scan = CompileScan(filter, isNegated);
+        return KeyRangeNode.Of(filter, scan, isNegated) ?? IndexedNode.Wrap(filter, scan, isNegated);
+    }
 
     private static PredicateNode CompileScan(FilterExpression filter, bool isNegated) => filter switch
     {

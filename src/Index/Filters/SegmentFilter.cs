@@ -5,6 +5,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Filters;
@@ -24,8 +25,14 @@ internal interface IFilterSource
     /// <summary>In an empty bitmap of the first rows, sets the bits of those that have one of the primary keys, deleted or not.</summary>
     void MarkKeys(Column keys, BitSet rows, CancellationToken ct);
 
+    /// <summary>The same for the keys within bounds.</summary>
+    void MarkKeys(FieldId key, KeyBounds bounds, BitSet rows, CancellationToken ct);
+
     /// <inheritdoc cref="Filters.FindWords"/>
     BitSet? FindWords(FieldId field, TextQuery query, CancellationToken ct);
+
+    /// <summary>Prepares to test single rows for a phrase. Null if the field has no index with positions.</summary>
+    PhraseSearch? OpenPhrase(FieldId field, TextQuery query);
 }
 
 /// <summary>
@@ -34,9 +41,11 @@ internal interface IFilterSource
 /// the condition is             it is evaluated
 /// indexed                      on the dictionary, and on the newest rows, which have no index yet
 /// a list of primary keys       in the key index, unless fewer rows are left to test
+/// a range of string keys       in the key order, likewise
 /// not indexed, and narrow      on all remaining rows
 /// not indexed, and wide        later, only on the rows that the read is about to return
 /// text_match or phrase_match   in the text index, and on the newest rows
+/// a phrase of frequent words   by the positions of single rows: at once if few rows are left, and later if it is wide
 /// </code>
 /// </summary>
 /// <param name="seed">The seed for random_sample.</param>
@@ -59,6 +68,9 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
     /// <summary>Selected rows are copied before they are tested, at most this many at a time.</summary>
     private const int PickedRowsMax = 128;
 
+    /// <summary>A condition with more phrases searches for one at a time, which bounds the memory of their cursors.</summary>
+    private const int SinglePhrasesMax = 16;
+
     /// <summary>The rows tested without an index, once per condition. Deferred tests are few, and are not counted.</summary>
     public long RowsScanned { get; private set; }
 
@@ -72,6 +84,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         IndexedNode leaf when segment.BlocksOf(leaf.Key) is [.., var last] blocks =>
             blocks.Sum(leaf.CostOf) + (rows / IndexSpeedup) + Math.Max(0, rows - last.End),
         KeyListNode list => Math.Min(list.LookupCost, rows),
+        KeyRangeNode => rows / IndexSpeedup,
         _ => rows,
     };
 
@@ -85,6 +98,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         IEnumerable<PredicateNode> comparisons = bounds.Comparisons;
         foreach (PredicateNode part in CheapestFirst([.. bounds.Others.SelectMany(Conjuncts)], rows))
         {
+            if (TryTestPhrasesSingly(part, rows, wanted, ref deferred)) continue;
             long cost = IsSlow(part) ? Math.Min(CostOf(part, segment, rows.Length), rows.Count()) : 0;
             bool isScan = cost > rows.Length / ColumnarSpeedup;
 
@@ -118,7 +132,8 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         ImmutableArray<PredicateNode> deferred = [];
         foreach (PredicateNode part in CheapestFirst([.. Conjuncts(predicate.Root)], rows))
         {
-            long costMax = TestsPerWantedRow * (wanted + SampleRows) ?? long.MaxValue;
+            if (TryTestPhrasesSingly(part, rows, wanted, ref deferred)) continue;
+            long costMax = DeferredCostOf(wanted);
             bool isCostly = part.IsRowWise && CostOf(part, segment, rows.Length) > costMax && rows.Count() > costMax;
             if (isCostly && IsWide(new AndOrNode(deferred.Add(part), isAnd: true), rows)) deferred = deferred.Add(part);
             else Narrow(part, rows);
@@ -131,6 +146,25 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
     private static IEnumerable<PredicateNode> Conjuncts(PredicateNode node) =>
         node is AndOrNode { IsAnd: true } all ? all.Parts.SelectMany(Conjuncts) : [node];
 
+    private static long DeferredCostOf(long? wanted) => TestsPerWantedRow * (wanted + SampleRows) ?? long.MaxValue;
+
+    /// <summary>Applies or defers a condition with phrases, unless a search of all rows for them is cheaper.</summary>
+    private bool TryTestPhrasesSingly(PredicateNode part, BitSet rows, long? wanted, ref ImmutableArray<PredicateNode> deferred)
+    {
+        long phrases = PhraseRowNode.CountPhrases(part), searchCost = 0;
+        if (phrases is 0 or > SinglePhrasesMax || PhraseRowNode.Bind(part, segment, ref searchCost) is not { } singly) return false;
+
+        if (rows.Count() * phrases * PhraseRowNode.TestCost < searchCost)
+        {
+            Narrow(singly, rows);
+            return true;
+        }
+
+        if (searchCost / phrases <= DeferredCostOf(wanted) || !IsWide(new AndOrNode(deferred.Add(singly), isAnd: true), rows)) return false;
+        deferred = deferred.Add(singly);
+        return true;
+    }
+
     private ImmutableArray<PredicateNode> CheapestFirst(ImmutableArray<PredicateNode> parts, BitSet rows) => parts.Length == 1
         ? parts
         : [.. parts.OrderBy(part => CostOf(part, segment, rows.Length) * (part.IsRowWise ? ColumnarSpeedup : 1))];
@@ -139,7 +173,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         node is AndOrNode both ? both.Parts.Any(IsSlow) : node.IsRowWise || node is IndexedNode { Key.Field.Type: DataType.VarChar };
 
     /// <summary>False for text conditions, which would analyze the row instead of using its postings.</summary>
-    private static bool CanTestSingly(PredicateNode node) =>
+    public static bool CanTestSingly(PredicateNode node) =>
         node is AndOrNode both ? both.Parts.All(CanTestSingly) : node.IsRowWise || node is IndexedNode or FieldNullNode;
 
     private bool IsWide(PredicateNode node, BitSet rows) => HasMatches(node, rows, SampleRows, SampleMatchesMin);
@@ -183,6 +217,11 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
                 var listed = new BitSet(rows.Length);
                 segment.MarkKeys(list.Keys, listed, stop);
                 rows.And(list.IsNegated ? listed.Not() : listed);
+                break;
+            case KeyRangeNode range when rows.Count() > rows.Length / IndexSpeedup:
+                var within = new BitSet(rows.Length);
+                segment.MarkKeys(range.Key, range.Bounds, within, stop);
+                rows.And(range.IsNegated ? within.Not() : within);
                 break;
             default:
                 Scan(node, rows, node is IndexedNode leaf ? LookUp(leaf, rows) : 0, rows.Length);

@@ -2,6 +2,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Index.Postings;
 
 namespace MiniMilvus.Index.Filters;
 
@@ -30,14 +31,23 @@ internal sealed class KnownWords(FindWords find)
 }
 
 /// <summary>Evaluates text_match or phrase_match. Unindexed rows are scanned.</summary>
-internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) : PredicateNode
+internal sealed class WordsNode(FieldId textField, TextQuery query, bool isNegated) : PredicateNode
 {
-    public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
+    public FieldId Field => textField;
+
+    public TextQuery Query => query;
+
+    public bool IsNegated => isNegated;
+
+    public override void Evaluate(in ColumnBatch batch, Span<ulong> into) => Evaluate(batch, phrase: null, into);
+
+    /// <param name="phrase">If given, it tests the indexed rows one by one, and the text index is not searched.</param>
+    public void Evaluate(in ColumnBatch batch, PhraseSearch? phrase, Span<ulong> into)
     {
         into.Clear();
-        if (batch.Find(field) is not StringColumn column) return;
+        if (batch.Find(textField) is not StringColumn column) return;
         int indexedRows = 0;
-        BitSet? hits = batch.Words?.RowsOf(field, query);
+        BitSet? hits = phrase is null ? batch.Words?.RowsOf(textField, query) : null;
         if (hits is not null && batch.Picked.IsEmpty)
         {
             indexedRows = Math.Clamp(hits.Length - batch.FirstRow, 0, batch.Rows);
@@ -49,7 +59,10 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
             batch.Stop.ThrowIfCancellationRequested();
             if (column.IsNull(row)) continue;
             int number = batch.NumberOf(row);
-            if (number < hits?.Length ? hits.Get(number) : query.IsMatch(column.At(row))) into[row >> 6] |= 1UL << row;
+            bool isMatch = number < hits?.Length ? hits.Get(number)
+                : number < phrase?.End ? phrase.IsIn(number, batch.Stop)
+                : query.IsMatch(column.At(row));
+            if (isMatch) into[row >> 6] |= 1UL << row;
         }
 
         ApplyNegationAndNulls(into, batch.Rows, isNegated, column.Valid);

@@ -16,13 +16,16 @@ namespace MiniMilvus.Index.Postings;
 // costs about as much as its rarest word. If even that word is frequent, PhraseBitmap first finds the anchors that can match.
 
 /// <summary>Finds the rows of a phrase by the positions of its tokens. <see cref="TextQuery.IsMatch"/> is its reference.</summary>
-internal static class PhraseSearch
+/// <remarks>Immutable and thread-safe.</remarks>
+internal sealed class PhraseSearch
 {
-    /// <summary>Sets the bit of each row of the blocks that has one of the query's phrases.</summary>
+    private readonly List<Part> _parts = [];
+
     /// <param name="termOf">The id of a token in the blocks, or null if no row has it.</param>
-    public static void Run(
-        TextQuery query, Func<string, uint?> termOf, IEnumerable<PositionBlock> blocks, BitSet into, CancellationToken ct)
+    /// <param name="blocks">In the order of their rows.</param>
+    public PhraseSearch(TextQuery query, Func<string, uint?> termOf, IEnumerable<PositionBlock> blocks)
     {
+        End = blocks.LastOrDefault()?.End ?? 0;
         foreach (var phrase in query.Phrases)
         {
             uint[] terms = [.. phrase.Tokens.Select(token => termOf(token.Token)).Where(term => term.HasValue).Select(term => term!.Value)];
@@ -35,12 +38,61 @@ internal static class PhraseSearch
             {
                 if (WordsOf(phrase, terms, block) is { } words)
                 {
-                    var length = block.RowStarts[^1];
-                    var slop = (int)Math.Min(phrase.Slop, length + phrase.LastOffset);
-                    using var anchors = PhraseBitmap.TryBuild(words, block, phrase.LastOffset, slop, ct);
-                    Match(words, block, anchors, phrase.LastOffset, slop, into, ct);
+                    var slop = (int)Math.Min(phrase.Slop, block.RowStarts[^1] + phrase.LastOffset);
+                    _parts.Add(new Part(block, words, phrase.LastOffset, slop));
+                    Cost += words[0].End - words[0].At;
                 }
             }
+        }
+    }
+
+    /// <summary>The first row that the blocks lack.</summary>
+    public int End { get; }
+
+    /// <summary>The cost of <see cref="MarkAll"/>, in positions of the rarest token.</summary>
+    public long Cost { get; }
+
+    /// <summary>Sets the bit of each row of the blocks that has one of the query's phrases.</summary>
+    public static void Run(
+        TextQuery query, Func<string, uint?> termOf, IEnumerable<PositionBlock> blocks, BitSet into, CancellationToken ct) =>
+        new PhraseSearch(query, termOf, blocks).MarkAll(into, ct);
+
+    /// <summary>Whether a row below <see cref="End"/> has one of the query's phrases.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public bool IsIn(int row, CancellationToken ct)
+    {
+        foreach (var part in _parts)
+        {
+            var block = part.Block;
+            if (row < block.FirstRow || row >= block.End)
+            {
+                continue;
+            }
+
+            // The cursors are confined to the row, so the search ends with it.
+            var bounds = block.RowStarts.Slice(row - block.FirstRow, 2);
+            PhraseWord[] words = [.. part.Words];
+            foreach (ref var word in words.AsSpan())
+            {
+                word.At = Gallop(block.Positions, word.At, word.End, bounds[0]);
+                word.End = Seek(block.Positions, word.At, word.End, bounds[1]);
+            }
+
+            if (Match(part, words, row - block.FirstRow, anchors: null, into: null, ct))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void MarkAll(BitSet into, CancellationToken ct)
+    {
+        foreach (var part in _parts)
+        {
+            using var anchors = PhraseBitmap.TryBuild(part.Words, part.Block, part.LastOffset, part.Slop, ct);
+            Match(part, [.. part.Words], row: 0, anchors, into, ct);
         }
     }
 
@@ -66,26 +118,27 @@ internal static class PhraseSearch
         return [.. words.OrderBy(word => word.End - word.At)]; // Stable, so a token's words stay together.
     }
 
+    /// <param name="words">The cursors, which are advanced.</param>
+    /// <param name="into">Receives the matching rows. If null, the search stops at the first, and only then returns true.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static void Match(
-        PhraseWord[] words, PositionBlock block, PhraseBitmap? anchors, int lastOffset, int slop, BitSet into, CancellationToken ct)
+    private static bool Match(Part part, PhraseWord[] words, int row, PhraseBitmap? anchors, BitSet? into, CancellationToken ct)
     {
+        var (block, _, lastOffset, slop) = part;
         var rowStarts = block.RowStarts;
         var positions = block.Positions;
 
         // Every match that is still to be found is in this row or a later one, and its highest anchor is at least this one.
-        var row = 0;
         var highest = 0;
         while (true)
         {
             ct.ThrowIfCancellationRequested();
             highest = Math.Max(highest, rowStarts[row]);
-            if (anchors is not null)
+            if (anchors is not null && into is not null)
             {
                 highest = anchors.Next(highest, rowStarts[^1]);
                 if (highest < 0)
                 {
-                    return;
+                    return false;
                 }
 
                 // The bitmap knows no rows, so it proves a match only if all positions in reach of an anchor are in this row.
@@ -110,7 +163,7 @@ internal static class PhraseSearch
                 word.At = Seek(positions, word.At, word.End, Math.Max(earliest, highest - slop + word.Offset));
                 if (word.At == word.End)
                 {
-                    return;
+                    return false;
                 }
 
                 position = positions[word.At];
@@ -125,6 +178,11 @@ internal static class PhraseSearch
                 row = RowOf(rowStarts, row, last);
                 if (first >= rowStarts[row])
                 {
+                    if (into is null)
+                    {
+                        return true;
+                    }
+
                     into.Set(block.FirstRow + row++);
                 }
             }
@@ -170,6 +228,9 @@ internal static class PhraseSearch
 
         return at < end && values[at] < target ? at + 1 : at;
     }
+
+    /// <summary>One phrase in one block.</summary>
+    private readonly record struct Part(PositionBlock Block, PhraseWord[] Words, int LastOffset, int Slop);
 }
 
 /// <summary>A word of a phrase, with its cursor in <see cref="PositionBlock.Positions"/>.</summary>

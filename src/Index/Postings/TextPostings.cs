@@ -88,6 +88,9 @@ public sealed class TextPostings
         return BitSet.FromWords(found, _rows);
     }
 
+    /// <summary>Null if the file has no positions.</summary>
+    internal PhraseSearch? OpenPhrase(TextQuery query) => Positions is null ? null : new PhraseSearch(query, FindTermId, Positions);
+
     /// <summary>The size in bytes of the tokens' UTF-16 text, padded so that the postings after it are aligned to 4 bytes.</summary>
     internal static long PaddedBytes(int characters) => ((2L * characters) + 3) & ~3;
 

@@ -57,6 +57,12 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
         return found;
     }
 
+    public PhraseSearch OpenPhrase(TextQuery query)
+    {
+        var blocks = Blocks;
+        return new PhraseSearch(query, token => TokensOf(blocks)?.Find(token), TextsOf(blocks).Select(block => block.Positions));
+    }
+
     public override bool IsStored(Segment segment) => segment.StoredText(Field) is not null;
 
     public override void Clear()

@@ -13,16 +13,8 @@ internal sealed class KeyCursor
     /// <param name="order">Rows of <paramref name="keys"/>, sorted by key.</param>
     public KeyCursor(VisibleRows visible, int firstRow, Column keys, ReadOnlyMemory<int> order, KeyBounds? bounds)
     {
-        (Visible, _firstRow, _keys, _remaining) = (visible, firstRow, keys, order);
-        if (bounds?.Lower is { } lower)
-        {
-            _remaining = _remaining[CountBelow(lower.Key, orEqual: !lower.IsInclusive)..];
-        }
-
-        if (bounds?.Upper is { } upper)
-        {
-            _remaining = _remaining[..CountBelow(upper.Key, orEqual: upper.IsInclusive)];
-        }
+        (Visible, _firstRow, _keys) = (visible, firstRow, keys);
+        _remaining = bounds?.Narrow(order, keys) ?? order;
     }
 
     public VisibleRows Visible { get; }
@@ -44,18 +36,5 @@ internal sealed class KeyCursor
         }
 
         return false;
-    }
-
-    private int CountBelow(EncodedKey key, bool orEqual)
-    {
-        var low = 0;
-        for (var high = _remaining.Length; low < high;)
-        {
-            var middle = (low + high) >>> 1;
-            var order = EncodedKey.Of(_keys, _remaining.Span[middle]).CompareTo(key);
-            (low, high) = order < 0 || (orEqual && order == 0) ? (middle + 1, high) : (low, middle);
-        }
-
-        return low;
     }
 }

@@ -94,6 +94,22 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
 
     public abstract void MarkKeys(Column keys, BitSet rows, CancellationToken ct);
 
+    public void MarkKeys(FieldId key, KeyBounds bounds, BitSet rows, CancellationToken ct)
+    {
+        foreach (var run in Runs(rows.Length))
+        {
+            ct.ThrowIfCancellationRequested();
+            var keys = run.Find(key)!;
+            foreach (var row in bounds.Narrow(KeyOrderOf(run.FirstRow, keys), keys).Span)
+            {
+                if (row < run.Rows)
+                {
+                    rows.Set(run.FirstRow + row);
+                }
+            }
+        }
+    }
+
     /// <summary>The rows of a run in key order, relative to its first row. They may include later rows of its key column.</summary>
     public abstract ReadOnlyMemory<int> KeyOrderOf(int firstRow, Column keys);
 
@@ -130,6 +146,9 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
 
         return found;
     }
+
+    public PhraseSearch? OpenPhrase(FieldId field, TextQuery query) =>
+        StoredText(field) is { } stored ? stored.OpenPhrase(query) : (Postings.Find(field) as FieldPostings)?.OpenPhrase(query);
 
     public ValueBlock[] BlocksOf(IndexedValue key) => Postings.Find(key)?.ValueBlocks ?? [];
 

@@ -4,6 +4,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Filters;
+using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Tests.Filters;
@@ -17,6 +18,12 @@ internal sealed class FilterSource(ImmutableArray<Column> columns, int blockRows
         .Select(rows => columns.Select(column => column.Take(rows).Pack()).ToImmutableArray())];
 
     public FieldId? Unindexed { get; init; }
+
+    /// <summary>The text index of the first rows.</summary>
+    public TextPostings? Texts { get; init; }
+
+    /// <summary>How often all rows of the text index were searched.</summary>
+    public int TextSearches { get; private set; }
 
     public int Reads { get; private set; }
 
@@ -56,7 +63,20 @@ internal sealed class FilterSource(ImmutableArray<Column> columns, int blockRows
         for (int row = 0; row < rows.Length; row++) rows.Set(row, listed.Contains(stored.ValueAt(row)));
     }
 
-    public BitSet? FindWords(FieldId field, TextQuery query, CancellationToken ct) => null;
+    public void MarkKeys(FieldId key, KeyBounds bounds, BitSet rows, CancellationToken ct)
+    {
+        Column keys = columns.First(column => column.Field == key).Pack();
+        int[] order = [.. Enumerable.Range(0, rows.Length).OrderBy(row => EncodedKey.Of(keys, row))];
+        foreach (int row in bounds.Narrow(order, keys).Span) rows.Set(row);
+    }
+
+    public BitSet? FindWords(FieldId field, TextQuery query, CancellationToken ct)
+    {
+        TextSearches++;
+        return Texts?.Find(query, ct);
+    }
+
+    public PhraseSearch? OpenPhrase(FieldId field, TextQuery query) => Texts?.OpenPhrase(query);
 
     private ValueBlock Merged(IndexedValue key, int[] rows)
     {
