@@ -14,8 +14,12 @@ internal sealed class CpuClock(int process)
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
     private readonly Dictionary<string, long> _threadNanoseconds = [];
+    private readonly int _nice = StateOf($"/proc/{process}").Nice;
     private long _nanoseconds;
     private double _idleShareOfCore;
+
+    /// <summary>Whether a low-priority thread was runnable. On busy cores it gets little time, so its share does not reveal it.</summary>
+    private bool _hasBackgroundWork;
 
     /// <summary>Measures what the process uses without requests. <see cref="MeasureAsync"/> subtracts that rate.</summary>
     public async Task CalibrateAsync()
@@ -50,13 +54,22 @@ internal sealed class CpuClock(int process)
     public async Task WaitUntilQuietAsync(TimeSpan? window = null)
     {
         var began = Stopwatch.GetTimestamp();
-        while (await ShareOfCoreAsync(window ?? s_quietWindow) > QuietShareOfCore)
+        while (await ShareOfCoreAsync(window ?? s_quietWindow) > QuietShareOfCore || _hasBackgroundWork)
         {
             if (Stopwatch.GetElapsedTime(began) > s_timeout)
             {
                 throw new TimeoutException($"process {process}: expected its background work to end within {s_timeout}");
             }
         }
+    }
+
+    private static (bool IsCompiler, bool IsRunnable, int Nice) StateOf(string thread)
+    {
+        const int NiceField = 16;
+        var stat = File.ReadAllText($"{thread}/stat");
+        var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
+        var nice = int.Parse(fields[NiceField], CultureInfo.InvariantCulture);
+        return (stat.Contains("Tiered", StringComparison.Ordinal), fields[0] == "R", nice);
     }
 
     private async Task<double> ShareOfCoreAsync(TimeSpan window)
@@ -70,6 +83,7 @@ internal sealed class CpuClock(int process)
     private double ReadMilliseconds()
     {
         var began = Stopwatch.GetTimestamp();
+        _hasBackgroundWork = false;
         foreach (var thread in Directory.GetDirectories($"/proc/{process}/task"))
         {
             try
@@ -77,7 +91,9 @@ internal sealed class CpuClock(int process)
                 var nanoseconds = long.Parse(File.ReadAllText($"{thread}/schedstat").Split(' ')[0], CultureInfo.InvariantCulture);
                 var added = nanoseconds - _threadNanoseconds.GetValueOrDefault(thread);
                 _threadNanoseconds[thread] = nanoseconds;
-                if (added > 0 && !File.ReadAllText($"{thread}/comm").Contains("Tiered", StringComparison.Ordinal))
+                var (isCompiler, isRunnable, nice) = StateOf(thread);
+                _hasBackgroundWork |= isRunnable && nice > _nice;
+                if (added > 0 && !isCompiler)
                 {
                     _nanoseconds += added;
                 }
