@@ -5,7 +5,8 @@ using MiniMilvus.Embedded;
 
 namespace MiniMilvus.Benchmarks.Features;
 
-/// <param name="Sizes">The rows of the small and of the large collections.</param>
+/// <param name="Sizes">The rows of the small and of the large collections. With one size, growth is not measured.</param>
+/// <param name="Rounds">With 0, the answers are checked and no time is reported.</param>
 /// <param name="Only">Selects operations by their name in the report, such as <c>REST: insert 1000</c>.</param>
 /// <param name="TextFile">Real text, instead of synthetic words.</param>
 internal sealed record FeatureOptions(int Seed, int[] Sizes, int Rounds, Regex Only, string? TextFile);
@@ -22,12 +23,14 @@ internal static class FeatureBenchmark
 
     public static async Task RunAsync(Report report, FeatureOptions options)
     {
-        if (options.Sizes is not [>= 1_000 and var small, var large] || large <= small || options.Sizes.Any(rows => rows % 1_000 != 0))
+        var sizesAscend = options.Sizes is [_] || (options.Sizes is [var small, var large] && small < large);
+        if (!sizesAscend || options.Sizes.Any(rows => rows < 1_000 || rows % 1_000 != 0))
         {
-            throw new ArgumentException($"--sizes: expected two ascending multiples of 1000, found {string.Join(',', options.Sizes)}");
+            throw new ArgumentException(
+                $"--sizes: expected one or two ascending multiples of 1000, found {string.Join(',', options.Sizes)}");
         }
 
-        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.Rounds, "--rounds");
+        ArgumentOutOfRangeException.ThrowIfNegative(options.Rounds, "--rounds");
         var corpus = options.TextFile is { } file ? Corpus.Read(file) : Corpus.Generate(options.Seed);
         var workloads = Array.ConvertAll(options.Sizes, rows => new Workload(options.Seed, rows, corpus));
         await using var process = await ServerProcess.StartAsync(Bench.NewFolder("features"));
@@ -46,7 +49,16 @@ internal static class FeatureBenchmark
         }
 
         var trials = offered.Intersect(wanted.Concat(wanted.Select(trial => ReferenceOf(trial, offered)).OfType<Trial>())).ToList();
-        await MeasureAsync(report, trials, options.Rounds);
+        var elapsed = Stopwatch.StartNew();
+        await ForEachAsync(trials, trial => trial.CheckAsync());
+        report.Note($"loaded and checked after {elapsed.Elapsed.TotalSeconds:0} s");
+        if (options.Rounds == 0)
+        {
+            trials.ForEach(trial => report.Check(trial.Name, holds: trial.Failure is null, trial.Failure ?? ""));
+            return;
+        }
+
+        await MeasureAsync(report, trials, options.Rounds, elapsed);
         foreach (var sizes in trials.GroupBy(trial => trial.Name))
         {
             Add(report, sizes.First(), sizes.Last(), ReferenceOf(sizes.Last(), offered) is { } r && trials.Contains(r) ? r : null);
@@ -69,12 +81,9 @@ internal static class FeatureBenchmark
             ?? (trial.Feature.Reference is { } name ? overGrpc.Single(other => other.Feature.Name == name) : null);
     }
 
-    private static async Task MeasureAsync(Report report, List<Trial> trials, int rounds)
+    private static async Task MeasureAsync(Report report, List<Trial> trials, int rounds, Stopwatch elapsed)
     {
-        var elapsed = Stopwatch.StartNew();
         var repeated = trials.FindAll(trial => trial.IsRepeated);
-        await ForEachAsync(trials, trial => trial.CheckAsync());
-        report.Note($"loaded and checked after {elapsed.Elapsed.TotalSeconds:0} s");
 
         // Meanwhile the JIT compiler optimizes, and the first filters have their automatic indexes built.
         var warmUpEnd = elapsed.Elapsed + s_warmUpMin;

@@ -183,7 +183,7 @@ internal static class FeatureTable
         new("get 10 keys of any tenant", Get10, (w, i) => Get(Keyed, w.Pick(10, i))),
         new("search all partitions", "search all tenants", (w, i) => new Search(Partitioned, w.Dense(i)), Work.Linear),
         new("search one partition", "search one tenant", (w, i) => new Search(Partitioned, w.Dense(i)) { Partitions = [w.Pick(i).Tenant] }),
-        new("get 10 keys of any partition", "get 10 keys of any tenant", (w, i) => Get(Partitioned, w.Pick(10, i))),
+        new("get 10 keys of any partition", "get 10 keys of any tenant", (w, i) => Get(Partitioned, w.Pick(10, i)), Work.Linear),
     ];
 
     private static Feature[] Inserts =>
