@@ -192,7 +192,9 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             app.MapGet(CacheMetrics.JsonPath, context => context.Response.WriteAsync(roles.Cluster.CacheJson, context.RequestAborted));
             app.MapGet(RecallReports.JsonPath, context => context.Response.WriteAsync(roles.Cluster.RecallJson, context.RequestAborted));
             app.MapGet(ProcessFaults.JsonPath, context => context.Response.WriteAsync(roles.Cluster.FaultsJson(), context.RequestAborted));
-            new WebUi(own.Refuse, own.IsLoopback).Map(app, roles.Events, roles.Cluster.ReadAsync);
+            var pages = new WebUi(own.Refuse, own.IsLoopback);
+            pages.Map(app, roles.Events, roles.Cluster.ReadAsync);
+            pages.MapCollections(app, roles.ReadCollectionsAsync, options.Security.AuthorizationEnabled);
             await roles.OpenAsync(app.Services.GetRequiredService<ILoggerFactory>(), ct);
             var logger = app.Services.GetRequiredService<ILogger<MiniMilvusServer>>();
             tls?.LogTo(logger);

@@ -1,7 +1,9 @@
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Proxy.Access;
+using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Import;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Subscriptions;
@@ -40,6 +42,8 @@ public sealed record ProxyDependencies(
 
     /// <summary>Measures the hosting process. Null = GetMetrics reports no hardware.</summary>
     public Func<ProcessStatus>? MeasureProcess { get; init; }
+
+    internal AskOpenShards AskOpenShards { get; init; } = (_, _) => throw MiniMilvusException.Unavailable("no query node is connected");
 
     /// <summary>Returns the broken link that affects this process, or null.</summary>
     internal Func<string?> FindProblem { get; init; } = () => null;

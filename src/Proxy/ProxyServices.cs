@@ -2,6 +2,7 @@ using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Compaction;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Delete;
+using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Flush;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Idempotency;
@@ -58,11 +59,12 @@ internal static class ProxyServices
             new PartitionHandler(catalog, counter, options),
             new AliasHandler(catalog, schemas),
             new DatabaseHandler(catalog, schemas, properties),
-            new IndexHandler(catalog, options),
+            new IndexHandler(catalog, given.AskOpenShards, options),
             new LoadHandler(catalog, given.QueryNodes),
             new PrewarmHandler(catalog, given.QueryNodes),
             new ReplicaHandler(catalog),
             counter,
+            new FiguresHandler(catalog, new CollectionTable(given.AskOpenShards, options, time)),
             new SegmentHandler(catalog, given.QueryNodes),
             new ResourceGroupHandler(catalog, schemas),
             new InsertHandler(

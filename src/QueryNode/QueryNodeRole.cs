@@ -244,6 +244,18 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     public void Dispose() => _metrics.Dispose();
 
+    internal IEnumerable<ShardFigures> CountOpenShards() => _shards.All.Select(runner => ShardFigures.Of(runner, _catalog.Current));
+
+    internal IEnumerable<ShardFigures> CountOpenShards(CollectionId collection) =>
+        _shards.Of(collection).Values.OfType<ShardRunner>().Select(runner => ShardFigures.Of(runner, _catalog.Current));
+
+    /// <summary>The rows of each log that are searchable, but wait for a graph.</summary>
+    internal Dictionary<PChannel, long> GraphBacklogs() => _shards.All
+        .Where(runner => runner.Ready?.Snapshot.Growing.Any(g => g.Vectors.Any(v => v.HasBacklog)) == true)
+        .Select(runner => ShardFigures.Of(runner, _catalog.Current))
+        .GroupBy(shard => shard.Shard.PChannel, shard => shard.GraphBacklog.Values.DefaultIfEmpty().Max())
+        .ToDictionary(log => log.Key, log => log.Sum());
+
     /// <summary>Starts sampling searches. The caller disposes the sampler before the pool.</summary>
     internal RecallSampler MeasureRecall(IComputePool pool, Random random)
     {

@@ -26,6 +26,9 @@ internal sealed class ClusterClient(Connections connections, TimeProvider time) 
     public async Task<ClusterSnapshot> DescribeAsync(string address) => ClusterSnapshot.Parse(
         (await CallAsync(address, DescribeTimeout, (client, ct) => client.DescribeAsync(new(), cancellationToken: ct))).Snapshot.Span);
 
+    public Task<OpenShardsResponse> OpenShardsAsync(string address, OpenShardsRequest request) =>
+        CallAsync(address, DescribeTimeout, (client, ct) => client.OpenShardsAsync(request, cancellationToken: ct));
+
     /// <summary>Errors: Unavailable if the peer does not answer within <see cref="ReportTimeout"/>.</summary>
     public async Task PingAsync(string address)
     {

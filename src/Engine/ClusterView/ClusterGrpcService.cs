@@ -14,6 +14,9 @@ internal sealed class ClusterGrpcService(ProcessView view) : ClusterService.Clus
 
     public override Task<ProcessReport> Report(ReportRequest request, ServerCallContext context) => Task.FromResult(view.Report());
 
+    public override Task<OpenShardsResponse> OpenShards(OpenShardsRequest request, ServerCallContext context) =>
+        RpcErrors.ServeAsync(() => ValueTask.FromResult(view.CountOpenShards(request)));
+
     public override Task<PingMessage> Ping(PingMessage request, ServerCallContext context) => Task.FromResult(request);
 
     public override Task<ReportLinksResponse> ReportLinks(ReportLinksRequest request, ServerCallContext context) =>

@@ -11,6 +11,7 @@ using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.LiveView.Cluster;
+using MiniMilvus.QueryNode;
 using MiniMilvus.QueryNode.Recall;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Cache;
@@ -45,6 +46,8 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
 
     /// <summary>The cache's statistics; empty if this process has no cache.</summary>
     public string CacheJson => Cache is { } cache ? JsonSerializer.Serialize(cache.Statistics, StatisticsJson.Default.CacheStatistics) : "";
+
+    public QueryNodeRole? QueryNode { get; set; }
 
     public RecallSampler? Recall { get; set; }
 
@@ -95,6 +98,9 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
         }
     }
 
+    public OpenShardsResponse CountOpenShards(OpenShardsRequest request) =>
+        OpenShardsWire.Answer(QueryNode ?? throw MiniMilvusException.Unavailable("no query node has started here"), request);
+
     public ProcessReport Report() => new()
     {
         Version = ProtocolVersion.Current,
@@ -103,13 +109,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
         Faults = FaultsJson(),
         Problem = Health?.Readiness.Problem ?? "",
         Coordinators = options.CoordinatorAddress,
-        Reads =
-        {
-            from read in _queryReads?.Reads ?? []
-            group read.Next by read.Channel into reads
-            let slowest = reads.Min()
-            select new ReadPosition { Channel = reads.Key.Name, Segment = slowest.Segment, Entry = slowest.Entry },
-        },
+        Reads = { ReadPositions() },
         Channels =
         {
             from open in _streamingNode?.Backlogs ?? []
@@ -122,6 +122,21 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
             },
         },
     };
+
+    private IEnumerable<ReadPosition> ReadPositions()
+    {
+        var backlogs = QueryNode?.GraphBacklogs() ?? [];
+        return from read in _queryReads?.Reads ?? []
+               group read.Next by read.Channel into reads
+               let slowest = reads.Min()
+               select new ReadPosition
+               {
+                   Channel = reads.Key.Name,
+                   Segment = slowest.Segment,
+                   Entry = slowest.Entry,
+                   GraphBacklog = backlogs.GetValueOrDefault(reads.Key),
+               };
+    }
 }
 
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

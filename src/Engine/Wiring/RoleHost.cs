@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
@@ -9,6 +10,7 @@ using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Host;
 using MiniMilvus.LiveView.Events;
 using MiniMilvus.Proxy.Access;
+using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Rest;
 using MiniMilvus.Storage.Catalog;
@@ -63,8 +65,7 @@ internal sealed class RoleHost(
     /// <summary>The events of this process's stations, for the live view.</summary>
     public EventHub Events { get; } = new(platform.Time, showsNames);
 
-    public ProcessView Cluster => field ??=
-        new(options, new ClusterClient(_connections, platform.Time), platform.Time) { FaultsJson = () => ProcessFaults.JsonOf(this) };
+    public ProcessView Cluster => field ??= new(options, Peers, platform.Time) { FaultsJson = () => ProcessFaults.JsonOf(this) };
 
     public Task<Exception> Failed => _failed.Task;
 
@@ -80,6 +81,13 @@ internal sealed class RoleHost(
         TransportLimits.RequestBytesMax, platform.Time, Started(_process).Logs.CreateLogger<RestApi>()));
 
     public MilvusGrpcService Service => Started(Proxy).Role.Service;
+
+    private ClusterClient Peers => field ??= new(_connections, platform.Time);
+
+    /// <summary>Errors: Unavailable in a process that is starting, or has only a log store.</summary>
+    public Task<CollectionFigures[]> ReadCollectionsAsync(CancellationToken ct) => Node is { } node
+        ? new CollectionTable(AskOpenShardsAsync, options.Proxy, platform.Time).ReadAllAsync(node.Catalog.Current, ct)
+        : throw MiniMilvusException.Unavailable("this process is starting, or is a log store");
 
     public void ReportDenial(string user, string request) => Access.Failures?.Denied(user, request);
 
@@ -187,7 +195,9 @@ internal sealed class RoleHost(
         DataNode = options.Has(Roles.DataNode) ? DataNodeWiring.Start(node, coordinator, QueryNode) : null;
 
         // The proxy serves the clients.
-        Proxy = options.Has(Roles.Proxy) ? await ProxyWiring.StartAsync(node, coordinator, QueryNode, Access, ct) : null;
+        Proxy = options.Has(Roles.Proxy)
+            ? await ProxyWiring.StartAsync(node, coordinator, QueryNode, Access, AskOpenShardsAsync, ct)
+            : null;
 
         var pipeline = new RolePipelineSource(
             node.Catalog, stores.Meta, data.Log, StreamingNode, QueryNode?.Role, node.QueryReads, node.DataReads, node.Time);
@@ -256,6 +266,11 @@ internal sealed class RoleHost(
         _connections.Dispose();
         traces?.Dispose();
     }
+
+    /// <param name="address">Empty for a query node in the coordinator's process.</param>
+    private Task<OpenShardsResponse> AskOpenShardsAsync(string address, OpenShardsRequest request) => address == Node?.SessionAddress
+        ? Task.FromResult(Cluster.CountOpenShards(request))
+        : Peers.OpenShardsAsync(address.Length == 0 ? options.CoordinatorAddress : address, request);
 
     /// <summary>The port opens before the roles have started. Callers retry this error.</summary>
     private T Started<T>(T? part)

@@ -1,77 +1,84 @@
 using System.Globalization;
 using Grpc.Core;
-using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Doctor;
-using MiniMilvus.Proxy.Ddl;
+using MiniMilvus.Proxy.Figures;
 
 namespace MiniMilvus.Host.Cli;
 
-/// <summary><c>minimilvus collections</c>: prints a line for each collection of a database, as soon as it is known.</summary>
+/// <summary><c>minimilvus collections</c>: prints the rows of the <see cref="CollectionTable"/> that belong to one database.</summary>
 internal sealed class CollectionsVerb(
     CallInvoker invoker, string address, string database, TextWriter output, TextWriter errors, TimeProvider time)
 {
-    private readonly MilvusService.MilvusServiceClient _service = new(invoker);
-    private readonly RestoreTarget _server = new(invoker, address, database, time);
+    private const string Unknown = "?", None = "-";
 
-    /// <returns>The exit code: 1 if a collection could not be read.</returns>
+    private static readonly (string Title, bool IsNumber, Func<CollectionFigures, string?> Text)[] s_columns =
+    [
+        ("NAME", false, c => c.Name),
+        ("ROWS", true, c => Mark(c.RowsEstimated, Number(c.Rows))),
+        ("SIZE", true, c => c.Bytes is { } bytes ? HealthReportText.Bytes(bytes) : null),
+        ("STATE", false, c => c.State),
+        ("UNFLUSHED", true, c => Number(c.UnflushedRows)),
+        ("UNINDEXED", true, c => Number(c.UnindexedRows)),
+        ("LAST WRITE", false, c => Mark(c.LastWriteEstimated, Time(c.LastWriteMs))),
+        ("SUBSCRIPTION LAG", false, c => Lags(c.Subscriptions)),
+    ];
+
+    /// <returns>The exit code: 1 if a figure is withheld, or a query node has not reported.</returns>
     public async Task<int> RunAsync(CancellationToken ct)
     {
-        var names = await _server.CollectionsAsync(ct);
-        var width = names.Append("NAME").Max(name => name.Length);
-        var code = 0;
-        await PrintAsync("NAME", ("ROWS", "SIZE", "STATE"));
-        foreach (var name in names)
+        var table = await ReadAsync(ct);
+        List<string[]> lines =
+        [
+            [.. s_columns.Select(column => column.Title)],
+            .. table.Select(row => s_columns.Select(column => column.Text(row) ?? Unknown).ToArray()),
+        ];
+        var widths = s_columns.Select((_, i) => lines.Max(line => line[i].Length)).ToList();
+        foreach (var line in lines)
         {
-            try
-            {
-                await PrintAsync(name, await DescribeAsync(name, ct));
-            }
-            catch (MiniMilvusException e) when (e.Kind != ErrorKind.OutcomeUnknown)
-            {
-                await PrintAsync(name, ("?", "?", "?"));
-                await errors.WriteLineAsync($"minimilvus: collection '{name}': {e.Message}");
-                code = 1;
-            }
+            var cells = line.Select((cell, i) => s_columns[i].IsNumber ? cell.PadLeft(widths[i]) : cell.PadRight(widths[i]));
+            await output.WriteLineAsync(string.Join("  ", cells).TrimEnd());
         }
 
-        return code;
+        var incomplete = table.Where(row => row.State is null).ToList();
+        foreach (var rows in incomplete.GroupBy(row => row.IsDenied))
+        {
+            var others = rows.Count() > 1 ? $" and {rows.Count() - 1} more" : "";
+            var reason = rows.Key ? "expected the privilege GetStatistics" : "the query node does not answer, or is of an earlier release";
+            await errors.WriteLineAsync($"minimilvus: collection '{rows.First().Name}'{others}: {reason}");
+        }
 
-        Task PrintAsync(string name, (string Rows, string Size, string State) cells) =>
-            output.WriteLineAsync($"{name.PadRight(width)}  {cells.Rows,12}  {cells.Size,9}  {cells.State}");
+        return incomplete.Count > 0 ? 1 : 0;
     }
 
-    private async Task<(string Rows, string Size, string State)> DescribeAsync(string name, CancellationToken ct)
+    private static string? Number(long? number) => number?.ToString(CultureInfo.InvariantCulture);
+
+    private static string? Mark(bool isEstimate, string? text) => isEstimate ? $"~{text}" : text;
+
+    private static string? Time(long? milliseconds) => milliseconds switch
     {
-        var state = await StateAsync(name, partitions: [], ct);
-        if (state == LoadState.Loading)
-        {
-            return ("-", "-", "loading"); // Counting its rows would wait for the load.
-        }
+        null => null,
+        0 => None,
+        _ => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds.Value).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
+    };
 
-        var count = new GetCollectionStatisticsRequest { DbName = database, CollectionName = name };
-        var statistics = await _server.CallAsync(o => _service.GetCollectionStatisticsAsync(count, o), r => r.Status, ct);
-        var rows = statistics.Stats.First(pair => pair.Key == "row_count").Value;
-        var bytes = statistics.Status.ExtraInfo.TryGetValue(RowCounter.FileBytes, out var text)
-            ? long.Parse(text, CultureInfo.InvariantCulture)
-            : throw MiniMilvusException.Invalid($"server {address} reports no sizes; expected MiniMilvus of this release");
-        if (state != LoadState.Loaded)
-        {
-            return ($"~{rows}", HealthReportText.Bytes(bytes), "released");
-        }
-
-        var held = new GetQuerySegmentInfoRequest { DbName = database, CollectionName = name };
-        var segments = (await _server.CallAsync(o => _service.GetQuerySegmentInfoAsync(held, o), r => r.Status, ct)).Infos;
-        bytes += segments.Where(segment => segment.State == SegmentState.Growing).Sum(segment => segment.MemSize);
-        var isWhole = await StateAsync(name, await _server.PartitionsAsync(name, ct), ct) == LoadState.Loaded;
-        return (rows, HealthReportText.Bytes(bytes), isWhole ? "loaded" : "partly loaded");
-    }
-
-    private async Task<LoadState> StateAsync(string name, IEnumerable<string> partitions, CancellationToken ct)
+    private static string? Lags(IReadOnlyList<SubscriptionFigures>? subscriptions) => subscriptions switch
     {
-        var request = new GetLoadStateRequest { DbName = database, CollectionName = name, PartitionNames = { partitions } };
-        return (await _server.CallAsync(o => _service.GetLoadStateAsync(request, o), r => r.Status, ct)).State;
+        null => null,
+        [] => None,
+        _ => string.Join(", ", subscriptions.Select(s => FormattableString.Invariant($"{s.Name} {s.LagMs / 1000.0:0.0} s"))),
+    };
+
+    private async Task<CollectionFigures[]> ReadAsync(CancellationToken ct)
+    {
+        var service = new MilvusService.MilvusServiceClient(invoker);
+        var request = new ShowCollectionsRequest { DbName = database, Base = new() { Properties = { [CollectionFigures.Key] = "true" } } };
+        var list = await new RestoreTarget(invoker, address, database, time)
+            .CallAsync(options => service.ShowCollectionsAsync(request, options), answer => answer.Status, ct);
+        return list.Status.ExtraInfo.TryGetValue(CollectionFigures.Key, out var json)
+            ? CollectionFigures.Parse(json)
+            : throw MiniMilvusException.Invalid($"server {address} reports no figures; expected MiniMilvus of this release");
     }
 }

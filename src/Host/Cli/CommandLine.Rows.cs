@@ -21,7 +21,7 @@ internal static partial class CommandLine
     private delegate Task<int> ClientAction(ParseResult parsed, CallInvoker server, string address, string database, CancellationToken ct);
 
     private static Command Collections(Func<ParseResult, Settings> load) => AsClient(
-        new Command("collections", $"List the collections of a database with their rows, size and state. {RowExitCodes}"),
+        new Command("collections", $"List the collections of a database with their rows, size, state and lag. {RowExitCodes}"),
         load,
         (_, server, address, database, ct) =>
             new CollectionsVerb(server, address, database, Console.Out, Console.Error, TimeProvider.System).RunAsync(ct));

@@ -5,6 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.LiveView;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.LiveView.Events;
+using MiniMilvus.Proxy.Figures;
 
 namespace MiniMilvus.Host.Http;
 
@@ -36,6 +37,11 @@ internal sealed class WebUi(Func<HttpRequest, string?> reject, bool showsNames)
             endpoints.MapGet("/webui/events", context => GuardAsync(context, c => SendEventsAsync(c, hub)));
         }
     }
+
+    /// <param name="hasLogin">Whether only an administrator can open the page, who may list the names through the API too.</param>
+    public void MapCollections(IEndpointRouteBuilder endpoints, Func<CancellationToken, Task<CollectionFigures[]>> read, bool hasLogin) =>
+        endpoints.MapGet(
+            "/webui/collections.json", context => GuardAsync(context, c => SendCollectionsAsync(c, read, showsNames || hasLogin)));
 
     /// <summary>Maps <c>POST /webui/nodes/NAME/VERB</c>. Browsers send an Origin header with every POST, but not with every GET.</summary>
     public void MapControl(IEndpointRouteBuilder endpoints, string verb, Func<string, CancellationToken, Task> control) =>
@@ -85,6 +91,23 @@ internal sealed class WebUi(Func<HttpRequest, string?> reject, bool showsNames)
         context.Response.ContentType = "application/json";
         context.Response.Headers.CacheControl = "no-store";
         await context.Response.Body.WriteAsync(json, context.RequestAborted);
+    }
+
+    private static async Task SendCollectionsAsync(
+        HttpContext context, Func<CancellationToken, Task<CollectionFigures[]>> read, bool withNames)
+    {
+        try
+        {
+            var table = await read(context.RequestAborted);
+            context.Response.Headers.CacheControl = "no-store";
+            await context.Response.WriteAsJsonAsync(
+                withNames ? table : Array.ConvertAll(table, row => row.WithoutNames()), FiguresJson.Default.CollectionFiguresArray,
+                cancellationToken: context.RequestAborted);
+        }
+        catch (MiniMilvusException e) when (e.IsRetriable)
+        {
+            await SayAsync(context, StatusCodes.Status503ServiceUnavailable, e.Message);
+        }
     }
 
     private static async Task SendFileAsync(HttpContext context, string home)

@@ -21,6 +21,8 @@ internal sealed class UserPermissions
         _grants = [.. access.Grants.Where(g => _roles.Contains(g.Role))];
     }
 
+    public string User => _user;
+
     public CatalogSnapshot Snapshot { get; }
 
     public bool HasRole(string role) => _roles.Contains(role);

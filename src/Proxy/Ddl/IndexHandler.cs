@@ -6,15 +6,17 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Proxy.Errors;
+using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Storage.Catalog;
+using SegmentState = MiniMilvus.Core.Catalog.SegmentState;
 
 namespace MiniMilvus.Proxy.Ddl;
 
 /// <summary>
-/// Indexes. Progress counts rows of flushed segments; growing rows are searched without one. Scalar indexes are kept in the catalog and
-/// need no file.
+/// Indexes. Progress counts rows of flushed segments. Unflushed rows are pending only while their graph has a backlog. Scalar indexes are
+/// kept in the catalog and need no file.
 /// </summary>
-internal sealed class IndexHandler(Catalog catalog, ProxyOptions options)
+internal sealed class IndexHandler(Catalog catalog, AskOpenShards askOpenShards, ProxyOptions options)
 {
     private static readonly string[] s_alterable = [.. MemoryHints.Keys, "indexoffsetcache.enabled"];
 
@@ -75,8 +77,10 @@ internal sealed class IndexHandler(Catalog catalog, ProxyOptions options)
     public async ValueTask<DescribeIndexResponse> DescribeAsync(string database, DescribeIndexRequest request, CancellationToken ct)
     {
         var answer = new DescribeIndexResponse { Status = StatusMapper.Success() };
-        answer.IndexDescriptions.AddRange(
-            await DescriptionsAsync(database, request.CollectionName, request.FieldName, request.IndexName, ct));
+
+        // A client that waits for a new index sends a timestamp, so that continuing writes do not keep it waiting.
+        answer.IndexDescriptions.AddRange(await DescriptionsAsync(
+            database, request.CollectionName, request.FieldName, request.IndexName, withUnflushed: request.Timestamp == 0, ct));
         return answer;
     }
 
@@ -84,13 +88,15 @@ internal sealed class IndexHandler(Catalog catalog, ProxyOptions options)
         string database, GetIndexStatisticsRequest request, CancellationToken ct)
     {
         var answer = new GetIndexStatisticsResponse { Status = StatusMapper.Success() };
-        answer.IndexDescriptions.AddRange(await DescriptionsAsync(database, request.CollectionName, "", request.IndexName, ct));
+        answer.IndexDescriptions.AddRange(await DescriptionsAsync(
+            database, request.CollectionName, "", request.IndexName, withUnflushed: request.Timestamp == 0, ct));
         return answer;
     }
 
     public async ValueTask<GetIndexStateResponse> StateAsync(string database, GetIndexStateRequest request, CancellationToken ct)
     {
-        var found = await DescriptionsAsync(database, request.CollectionName, request.FieldName, request.IndexName, ct);
+        var found = await DescriptionsAsync(
+            database, request.CollectionName, request.FieldName, request.IndexName, withUnflushed: true, ct);
         return new GetIndexStateResponse
         {
             Status = StatusMapper.Success(),
@@ -101,45 +107,57 @@ internal sealed class IndexHandler(Catalog catalog, ProxyOptions options)
     public async ValueTask<GetIndexBuildProgressResponse> ProgressAsync(
         string database, GetIndexBuildProgressRequest request, CancellationToken ct)
     {
-        var found = await DescriptionsAsync(database, request.CollectionName, request.FieldName, request.IndexName, ct);
+        var found = await DescriptionsAsync(
+            database, request.CollectionName, request.FieldName, request.IndexName, withUnflushed: false, ct);
         return new GetIndexBuildProgressResponse
         {
             Status = StatusMapper.Success(), IndexedRows = found.Min(d => d.IndexedRows), TotalRows = found.Max(d => d.TotalRows)
         };
     }
 
+    /// <summary>The rows of the flushed segments whose file of this index is still to be built.</summary>
+    public static long RowsWithoutFile(List<SegmentRecord> flushed, CollectionRecord collection, IndexRecord index, ProxyOptions options)
+    {
+        var field = FieldOf(collection, index);
+        var rows = flushed.Where(s => !s.IsSmall && s.Rows >= options.IndexRowsMin
+            && s.SchemaVersion >= field.Since && !s.Indexes.Any(i => i.IndexId == index.Id)).Sum(s => s.Rows);
+        return rows > 0 && IndexKind.Of(field, index).Structure != IndexStructure.Scan ? rows : 0; // A scan needs no file.
+    }
+
     /// <summary>The indexes that match both names. Throws if there are none.</summary>
     private async ValueTask<ImmutableArray<IndexDescription>> DescriptionsAsync(
-        string database, string collectionName, string fieldName, string indexName, CancellationToken ct)
+        string database, string collectionName, string fieldName, string indexName, bool withUnflushed, CancellationToken ct)
     {
         var snapshot = await catalog.FreshAsync(ct);
         var collection = Catalog.Require(snapshot, database, collectionName);
         var found = IndexTarget.Select(collection, fieldName, indexName);
+        var isGrowing = withUnflushed && snapshot.SegmentsOf(collection.Id).Values.Any(s => s.State == SegmentState.Growing);
+        var open = isGrowing ? await OpenShards.AskAsync(askOpenShards, snapshot, [collection], ct) : null;
         return found.Count > 0
-            ? [.. found.Select(i => Describe(snapshot, collection, i))]
+            ? [.. found.Select(i => Describe(snapshot, collection, i, open?.GraphBacklogOf(collection, i) ?? 0))]
             : throw MiniMilvusException.NotFound(ErrorReason.IndexNotFound,
                 $"index not found[collection={collectionName}]"
                 + $"{(indexName.Length > 0 ? $"[index={indexName}]" : "")}{(fieldName.Length > 0 ? $"[field={fieldName}]" : "")}");
     }
 
-    private IndexDescription Describe(CatalogSnapshot snapshot, CollectionRecord collection, IndexRecord index)
+    private static FieldSchema FieldOf(CollectionRecord collection, IndexRecord index) => collection.Schema.Find(index.Field)
+        ?? throw MiniMilvusException.Internal($"index '{index.Name}' on field {index.Field}, which is not in the schema");
+
+    private IndexDescription Describe(CatalogSnapshot snapshot, CollectionRecord collection, IndexRecord index, long graphBacklog)
     {
-        var field = collection.Schema.Find(index.Field)
-            ?? throw MiniMilvusException.Internal($"index '{index.Name}' on field {index.Field}, which is not in the schema");
+        var field = FieldOf(collection, index);
         var segments = Catalog.FlushedSegments(snapshot, collection).ToList();
         var total = segments.Sum(s => s.Rows);
-        var hasFile = IndexKind.Of(field, index).Structure != IndexStructure.Scan; // Other indexes need none to be searched.
-        var indexed = segments.Where(s => !hasFile || s.IsSmall || s.Rows < options.IndexRowsMin
-            || s.SchemaVersion < field.Since || s.Indexes.Any(i => i.IndexId == index.Id)).Sum(s => s.Rows);
+        var withoutFile = RowsWithoutFile(segments, collection, index, options);
         var description = new IndexDescription
         {
             IndexName = index.Name,
             IndexID = index.Id,
             FieldName = IndexTarget.Of(collection.Schema, index).FieldName,
             TotalRows = total,
-            IndexedRows = indexed,
-            PendingIndexRows = total - indexed,
-            State = indexed == total ? IndexState.Finished : IndexState.InProgress,
+            IndexedRows = total - withoutFile,
+            PendingIndexRows = withoutFile + graphBacklog,
+            State = withoutFile + graphBacklog == 0 ? IndexState.Finished : IndexState.InProgress,
         };
         var parameters = index.Params.SetItem("index_type", index.IndexType);
         parameters = field.IsVector

@@ -15,17 +15,12 @@ namespace MiniMilvus.Proxy.Ddl;
 /// </summary>
 internal sealed class RowCounter(Catalog catalog, ReadTimestampResolver timestamps, Retriever retriever)
 {
-    /// <summary>The key of a collection's size in the status. Programs expect the row count as the only statistic.</summary>
-    public const string FileBytes = "minimilvus.file_bytes";
-
     public async ValueTask<GetCollectionStatisticsResponse> StatisticsAsync(string database, string name, CancellationToken ct)
     {
         var collection = await catalog.FreshCollectionAsync(database, name, ct);
         var rows = await CountAsync(collection, PartitionId.All, ct);
         var answer = new GetCollectionStatisticsResponse { Status = StatusMapper.Success() };
         answer.Stats.Add(new Contracts.Wire.Common.KeyValuePair { Key = "row_count", Value = rows.ToString(CultureInfo.InvariantCulture) });
-        var bytes = Catalog.FlushedSegments(catalog.Current, collection).Sum(s => s.Bytes + s.Indexes.Sum(i => i.Bytes + i.ColdBytes));
-        answer.Status.ExtraInfo[FileBytes] = bytes.ToString(CultureInfo.InvariantCulture);
         return answer;
     }
 

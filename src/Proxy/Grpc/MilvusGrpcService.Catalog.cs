@@ -2,6 +2,7 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Errors;
+using MiniMilvus.Proxy.Figures;
 using WireStatus = MiniMilvus.Contracts.Wire.Common.Status;
 
 namespace MiniMilvus.Proxy.Grpc;
@@ -62,10 +63,7 @@ public sealed partial class MilvusGrpcService
             status => new BatchDescribeCollectionResponse { Status = status });
 
     public override Task<ShowCollectionsResponse> ShowCollections(ShowCollectionsRequest request, ServerCallContext context) =>
-        Run(context, ct => Database(context, request.DbName) is var database && CanSee(context, database)
-                ? _handlers.Collections.ShowAsync(database, request, collection => CanSee(context, collection), ct)
-                : ValueTask.FromResult(new ShowCollectionsResponse { Status = StatusMapper.Success() }),
-            status => new ShowCollectionsResponse { Status = status });
+        Run(context, ct => ShowCollectionsAsync(request, context, ct), status => new ShowCollectionsResponse { Status = status });
 
     public override Task<WireStatus> RenameCollection(RenameCollectionRequest request, ServerCallContext context) =>
         RunStatus(context, ct =>
@@ -205,4 +203,19 @@ public sealed partial class MilvusGrpcService
 
     public override Task<DescribePrewarmTaskResponse> DescribePrewarmTask(DescribePrewarmTaskRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Prewarming.DescribeAsync(request, ct), status => new DescribePrewarmTaskResponse { Status = status });
+
+    private async ValueTask<ShowCollectionsResponse> ShowCollectionsAsync(
+        ShowCollectionsRequest request, ServerCallContext context, CancellationToken ct)
+    {
+        var database = Database(context, request.DbName);
+        var list = CanSee(context, database)
+            ? await _handlers.Collections.ShowAsync(database, request, collection => CanSee(context, collection), ct)
+            : new ShowCollectionsResponse { Status = StatusMapper.Success() };
+        if (request.Base?.Properties.ContainsKey(CollectionFigures.Key) == true)
+        {
+            await _handlers.Figures.AddAsync(list, AccessInterceptor.PermissionsOf(context), ct);
+        }
+
+        return list;
+    }
 }

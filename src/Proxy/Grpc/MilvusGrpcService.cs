@@ -6,6 +6,7 @@ using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Compaction;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Delete;
+using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Flush;
 using MiniMilvus.Proxy.Idempotency;
 using MiniMilvus.Proxy.Import;
@@ -36,6 +37,7 @@ internal sealed record ProxyHandlers(
     PrewarmHandler Prewarming,
     ReplicaHandler Replicas,
     RowCounter Counting,
+    FiguresHandler Figures,
     SegmentHandler Segments,
     ResourceGroupHandler ResourceGroups,
     InsertHandler Inserting,

@@ -1,38 +1,112 @@
 using System.Text.RegularExpressions;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Tests.Subscriptions;
+using MiniMilvus.Proxy.Figures;
 
 namespace MiniMilvus.Host.Tests.Transfers;
 
-public sealed class CollectionsVerbTests(SubscriptionServer server) : IClassFixture<SubscriptionServer>
+public sealed class CollectionsVerbTests : IAsyncLifetime
 {
+    private const string Header = "NAME ROWS SIZE STATE UNFLUSHED UNINDEXED LAST WRITE SUBSCRIPTION LAG\n";
+    private readonly SubscriptionServer _server = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _server.DisposeAsync();
+
     [Fact]
-    public async Task Each_collection_has_its_rows_size_and_state()
+    public async Task Each_collection_has_its_figures()
     {
+        await _server.InitializeAsync();
         foreach (var name in new[] { "empty", "growing", "partly", "released" })
         {
-            await server.CreateAsync(name);
+            await _server.CreateAsync(name);
         }
 
-        await server.WriteAsync("insert", "growing", 1, [1, 2, 3]);
-        await server.DeleteAsync("growing", "id == 3");
-        await server.PostAsync("partitions/create", new { collectionName = "partly", partitionName = "cold" });
-        await server.WriteAsync("insert", "partly", 1, [1]);
-        await server.WriteAsync("insert", "partly", 1, [2, 3], "cold");
-        await server.CompactAsync("partly");
-        await server.PostAsync("partitions/release", new { collectionName = "partly", partitionNames = new List<string> { "cold" } });
-        await server.WriteAsync("insert", "released", 1, [1, 2, 3, 4]);
-        await server.CompactAsync("released");
-        await server.PostAsync("collections/release", new { collectionName = "released" });
+        await _server.WriteAsync("insert", "growing", 1, [1, 2, 3]);
+        await _server.DeleteAsync("growing", "id == 3");
+        (await _server.FollowAsync("growing", "mirror")).Dispose();
+        await _server.PostAsync("partitions/create", new { collectionName = "partly", partitionName = "cold" });
+        await _server.WriteAsync("insert", "partly", 1, [1]);
+        await _server.WriteAsync("insert", "partly", 1, [2, 3], "cold");
+        await _server.CompactAsync("partly");
+        await _server.PostAsync("partitions/release", new { collectionName = "partly", partitionNames = new List<string> { "cold" } });
+        await _server.WriteAsync("insert", "released", 1, [1, 2, 3, 4]);
+        await _server.CompactAsync("released");
+        await _server.PostAsync("collections/release", new { collectionName = "released" });
+        await ApplyLogAsync("growing");
 
-        using var output = new StringWriter { NewLine = "\n" };
-        using var connections = BackupVerb.Connect(certificate: null);
-        var verb = new CollectionsVerb(
-            connections.Connect(server.Server.GrpcAddress), "test", "default", output, TextWriter.Null, TimeProvider.System);
-
-        Assert.Equal(0, await verb.RunAsync(default));
         Assert.Equal(
-            "NAME ROWS SIZE STATE\nempty 0 0 bytes loaded\ngrowing 2 N loaded\npartly 3 N partly loaded\nreleased ~4 N released\n",
-            Regex.Replace(Regex.Replace(output.ToString(), " +", " "), @"[1-9][0-9.]* (bytes|[KM]iB)", "N"));
+            (0, Header + "empty 0 0 bytes loaded 0 0 - -\ngrowing 2 N loaded 2 0 TIME mirror LAG\npartly 3 N partly loaded 0 0 TIME -\n"
+                + "released ~4 N released 0 0 TIME -\n", ""),
+            await RunAsync());
+    }
+
+    [Fact]
+    public async Task Page_tells_equal_names_apart_and_omits_an_import_until_it_completes()
+    {
+        await _server.InitializeAsync();
+        await _server.CreateAsync("docs");
+        await _server.PostAsync("databases/create", new { dbName = "other" });
+        await _server.PostAsync("collections/create", new { dbName = "other", collectionName = "docs", dimension = 2 });
+        await _server.WriteAsync("insert", "docs", 1, [1]);
+
+        await _server.ImportAsync(
+            "docs", 1, [2, 3], meanwhile: async () => Assert.Equal([("default", 1), ("other", 0)], await RowsAsync()));
+
+        Assert.Equal([("default", 3), ("other", 0)], await RowsAsync());
+        Assert.Contains("other.docs", (await _server.ClusterAsync()).GetRawText(), StringComparison.Ordinal);
+
+        async Task<List<(string, long)>> RowsAsync()
+        {
+            await ApplyLogAsync("docs");
+            using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            var json = await http.GetStringAsync(new Uri($"http://{_server.Server.HttpAddress}/webui/collections.json"));
+            return [.. CollectionFigures.Parse(json).Select(row => (row.Database!, row.Rows ?? -1))];
+        }
+    }
+
+    [Fact]
+    public async Task User_sees_neither_hidden_collections_nor_figures_without_the_privilege_nor_subscriptions_of_others()
+    {
+        _server.Configure = options => options with { Security = SecuredServer.Login };
+        await _server.InitializeAsync();
+        await _server.PostAsync("users/create", new { userName = "ann", password = "secret-1" });
+        await _server.PostAsync("roles/create", new { roleName = "reader" });
+        await _server.PostAsync("users/grant_role", new { userName = "ann", roleName = "reader" });
+        foreach (var name in new[] { "counted", "hidden", "searched" })
+        {
+            await _server.CreateAsync(name);
+        }
+
+        foreach (var (name, privilege) in new[] { ("counted", "GetStatistics"), ("counted", "Query"), ("searched", "Search") })
+        {
+            await _server.PostAsync(
+                "roles/grant_privilege", new { roleName = "reader", objectType = "Collection", objectName = name, privilege });
+        }
+
+        (await _server.FollowAsync("counted", "of_root")).Dispose();
+        (await _server.FollowAsync("counted", "of_ann", "ann:secret-1")).Dispose();
+
+        Assert.Equal(
+            (1, Header + "counted 0 0 bytes loaded 0 0 - of_ann LAG\nsearched ? ? ? ? ? ? ?\n",
+                "minimilvus: collection 'searched': expected the privilege GetStatistics\n"),
+            await RunAsync("ann:secret-1"));
+    }
+
+    /// <summary>A Strong read returns once the query node has applied every write.</summary>
+    private async Task ApplyLogAsync(string name) => await _server.PostAsync("collections/get_stats", new { collectionName = name });
+
+    private async Task<(int Code, string Output, string Errors)> RunAsync(string login = SubscriptionServer.Root)
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        using var errors = new StringWriter { NewLine = "\n" };
+        using var connections = BackupVerb.Connect(certificate: null);
+        var invoker = connections.Connect(_server.Server.GrpcAddress).Intercept((Metadata _) => SubscriptionServer.Login(login));
+        var code = await new CollectionsVerb(invoker, "test", "default", output, errors, TimeProvider.System).RunAsync(default);
+        var text = Regex.Replace(Regex.Replace(output.ToString(), " +", " "), @"[1-9][0-9.]* (bytes|[KM]iB)", "N");
+        return (code, Regex.Replace(Regex.Replace(text, @"~?20\d\d-\S+Z", "TIME"), @"[0-9.]+ s\b", "LAG"), errors.ToString());
     }
 }

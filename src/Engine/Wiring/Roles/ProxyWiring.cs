@@ -3,6 +3,7 @@ using MiniMilvus.Core.Query;
 using MiniMilvus.Host;
 using MiniMilvus.Proxy;
 using MiniMilvus.Proxy.Access;
+using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Import;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Subscriptions;
@@ -18,7 +19,8 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
 {
     /// <param name="queryNode">The one in this process, if any.</param>
     public static async Task<ProxyWiring> StartAsync(
-        Node node, CoordinatorWiring coordinator, QueryNodeWiring? queryNode, AccessControl access, CancellationToken ct)
+        Node node, CoordinatorWiring coordinator, QueryNodeWiring? queryNode, AccessControl access, AskOpenShards askOpenShards,
+        CancellationToken ct)
     {
         var (process, meta) = (node.Process, node.Stores.Meta);
         var meter = new ProcessMeter(node.Address, node.SessionAddress, coordinator.Role is not null, node.Stores.Disk, node.Time);
@@ -49,6 +51,7 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             {
                 HasEntry = (channel, at, token) => node.Data.Log.ReadAsync(channel.Name, at, at.Next, token).AnyAsync(token),
             },
+            AskOpenShards = askOpenShards,
             FindProblem = () => process.View.Health?.Readiness.Problem,
             MeasureProcess = meter.Measure,
         });

@@ -46,6 +46,7 @@ internal sealed record QueryNodeWiring(QueryNodeRole Role, IComputePool Searchin
             process.View.Recall = process.Owned.Add(role.MeasureRecall(scanning, new Random(node.Id.GetHashCode())));
         }
 
+        process.View.QueryNode = role;
         process.Runner.Start("query node", process.Owned.Add(role).RunAsync);
         return new(role, searching);
     }
