@@ -63,6 +63,8 @@ public sealed class MiniMilvusServer : IAsyncDisposable
 
     internal MemoryBudget Memory => _roles.Memory;
 
+    internal MilvusGrpcService Service => _roles.Service;
+
     /// <summary>
     /// Starts the roles and returns when they serve. Errors: Conflict when another process owns the data folder or a
     /// port, Invalid for bad settings.
