@@ -65,7 +65,7 @@ public sealed partial class InvariantTests
     private static bool Declares(string text, string type, string method) =>
         text.Contains($"class {type}", StringComparison.Ordinal) && text.Contains($" {method}(", StringComparison.Ordinal);
 
-    [GeneratedRegex(@"^- \*\*(?<code>[WTSQFCD]\d+)\*\* (?<text>.+)$", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^- \*\*(?<code>[WTSQFCD]\d+)\*\* (?<text>.+(?:\n  .+)*)$", RegexOptions.Multiline)]
     private static partial Regex Rule();
 
     [GeneratedRegex(@"\b[WTSQFCD]\d{1,2}\b")]
