@@ -93,6 +93,7 @@ internal sealed class HybridSearchHandler(
             discarded: (searches.Sum(s => (long)s.Plan.Limit) - limit) * queries * (ranking.Grouping?.Size ?? 1));
         var hybrid = new HybridPlan(searches, functions.Boosts, ranking, deferred, offset, limit);
         var ranked = await timestamps.ReadAsync(level, collection, timestamp, snapshot => _hybrid.SearchAsync(hybrid, snapshot, ct), ct);
+        searcher.Report(Station.ResultReduced, collection, ranked.Snapshot, ranked.Keys.Count);
         return times.Format(Searcher.Answer(collection, output, ranked, limit, rounding, ranking.Grouping));
     }
 

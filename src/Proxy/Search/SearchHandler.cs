@@ -69,6 +69,7 @@ internal sealed class SearchHandler(
             result = ResultReducer.InOrder(result, order, ct);
         }
 
+        searcher.Report(Station.ResultReduced, collection, result.Snapshot, result.Keys.Count);
         var answer = Searcher.Answer(collection, output, result, plan.Limit, plan.RoundDecimal, plan.Grouping);
         answer.Results.SearchIteratorV2Results = iterator?.Next(result, plan.Metric);
         highlighter?.AddTo(answer.Results, result, budget, ct);

@@ -34,7 +34,6 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Limit);
         search.Budget.Charge(reduced);
         metrics.Searched(queries.Count, reduced.Cost.DistancesComputed);
-        Report(Station.ResultReduced, collection, reduced.Snapshot, reduced.Keys.Count);
         return snapshot.Point.Cut.IsNone ? reduced : reduced with { Snapshot = snapshot.Point.Timestamp };
     }
 
