@@ -33,11 +33,7 @@ public sealed class ManyChannelsTests
     {
         using var node = new Node();
         node.Log.IsInstant = false;
-        node.Put(CatalogKeys.Collection(OwnerWorld.Collection), CatalogCodec.Encode(new CollectionRecord
-        {
-            Id = OwnerWorld.Collection, Database = "default", Name = "c", Schema = OwnerWorld.Schema, State = DdlState.Created,
-            Channels = [OwnerWorld.Channel], Partitions = [], CreatedAt = default, UpdatedAt = default,
-        }));
+        node.AddCollection([OwnerWorld.Channel]);
         node.Assign("p_0", owner: 1);
         node.Steps.RunUntil(() => node.Log.Count == 1);
 
@@ -66,6 +62,28 @@ public sealed class ManyChannelsTests
 
         node.Steps.RunUntil(() => node.Requested.Count >= requested);
         Assert.Equal(requested, node.Requested.Count);
+    }
+
+    /// <summary>Node 1 has p_0, and node 2 has p_1 to p_5.</summary>
+    [Theory]
+    [InlineData(new[] { 0, 1 }, "p_2")]
+    [InlineData(new[] { 1 }, "p_2")]
+    [InlineData(new[] { 3, 4 }, "p_3")]
+    [InlineData(new[] { 1, 1, 1, 2 }, "p_2")]
+    public void Returned_node_takes_a_channel_with_shards_only_if_that_spreads_them(int[] channelsOfShards, string expected)
+    {
+        using var node = new Node();
+        node.AddCollection(channelsOfShards.Select((channel, i) => VChannel.Of(new PChannel($"p_{channel}"), OwnerWorld.Collection, i)));
+        for (var i = 0; i < 6; i++)
+        {
+            node.Assign($"p_{i}", owner: i == 0 ? 1 : 2);
+        }
+
+        node.AddSession(2);
+        node.AddSession(1);
+
+        node.Steps.RunUntil(() => node.Requested.Count > 0);
+        Assert.Equal(expected, Assert.Single(node.Requested).Channel.Name);
     }
 
     [Fact]
@@ -138,6 +156,13 @@ public sealed class ManyChannelsTests
 
         public void Assign(string channel, long owner) => Put(CatalogKeys.Assignment(new PChannel(channel)),
             CatalogCodec.Encode(new ChannelAssignment(new PChannel(channel), new Term(1), owner, $"{owner}")));
+
+        public void AddCollection(IEnumerable<VChannel> shards) =>
+            Put(CatalogKeys.Collection(OwnerWorld.Collection), CatalogCodec.Encode(new CollectionRecord
+            {
+                Id = OwnerWorld.Collection, Database = "default", Name = "c", Schema = OwnerWorld.Schema, State = DdlState.Created,
+                Channels = [.. shards], Partitions = [], CreatedAt = default, UpdatedAt = default,
+            }));
 
         public void AddSession(long id, bool isLeaving = false) => Put(
             CatalogKeys.Session(id),

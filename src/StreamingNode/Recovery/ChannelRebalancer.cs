@@ -100,7 +100,33 @@ internal sealed class ChannelRebalancer(
         var eligible = nodes.Values.Where(n => n.AcceptsWork).Select(n => n.NodeId).Order().ToList();
         var rank = eligible.IndexOf(node);
         var urgent = candidates.Where(a => nodes[a.NodeId].IsLeaving).Where((_, i) => i % eligible.Count == rank).ToList();
-        return urgent.Count > 0 || candidates.Count == 0 ? urgent : [candidates[rank % candidates.Count]];
+        if (urgent.Count > 0 || candidates.Count == 0)
+        {
+            return urgent;
+        }
+
+        var best = FindBestMoves(view, candidates, node);
+        return [best[rank % best.Count]];
+    }
+
+    /// <summary>
+    /// The channels whose move spreads the shards most evenly; of those, the ones with the fewest shards, because a move pauses writes.
+    /// Most channels of a small deployment are empty, so even channel counts alone could leave all writes on one node.
+    /// </summary>
+    private static List<ChannelAssignment> FindBestMoves(CatalogSnapshot view, List<ChannelAssignment> candidates, long node)
+    {
+        var byChannel = view.Collections.Values.SelectMany(c => c.Channels).CountBy(shard => shard.PChannel).ToDictionary();
+        var byNode = view.Assignments.Values
+            .AggregateBy(a => a.NodeId, 0L, (sum, a) => sum + byChannel.GetValueOrDefault(a.Channel)).ToDictionary();
+        return [.. candidates.GroupBy(CostOf).MinBy(equal => equal.Key)!];
+
+        // Imbalance is half the change in the sum of the nodes' squared shard counts.
+        (long Imbalance, int Shards) CostOf(ChannelAssignment candidate)
+        {
+            var shards = byChannel.GetValueOrDefault(candidate.Channel);
+            var gap = byNode[candidate.NodeId] - byNode.GetValueOrDefault(node);
+            return (shards * (shards - gap), shards);
+        }
     }
 
     private async Task RunAsync(long node, CancellationToken ct)
