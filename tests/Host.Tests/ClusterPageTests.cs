@@ -69,7 +69,7 @@ public sealed class ClusterPageTests : IDisposable
         var error = await Assert.ThrowsAsync<MiniMilvusException>(() =>
             InspectClusterVerb.RunAsync(new HostOptions { DataFolder = _folder.Path }, json: false, TextWriter.Null, _time, default));
 
-        Assert.Contains("pass --coordinator HOST:PORT", error.Message, StringComparison.Ordinal);
+        Assert.Contains("pass --address HOST:PORT", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -185,6 +185,25 @@ public sealed class ClusterPageTests : IDisposable
         // The only node is now paused, so no login can be checked.
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await SendAsync(HttpMethod.Post, At(page, "nodes/proxy-1/kill"), login: Root));
         Assert.Equal(["proxy-1 Pause"], _launcher.Signals);
+    }
+
+    [Fact]
+    public async Task Command_reads_the_client_port_with_the_login_of_an_administrator_and_reports_other_logins_as_rejected()
+    {
+        await using var server = await StartServerAsync(authorization: true);
+        await RestAsync(server, "users/create", """{"userName": "guest", "password": "Password1"}""");
+        using var connections = Transport.Connections.ToRoles("");
+
+        Assert.Equal(server.GrpcAddress, (await DescribeAsync(Root)).Leader);
+        foreach (var token in new[] { null, "guest:Password1", "root:wrong" })
+        {
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(() => DescribeAsync(token));
+            Assert.Equal(ErrorKind.Invalid, error.Kind);
+            Assert.Contains("administrator's USER:PASSWORD in MILVUS_TOKEN", error.Message, StringComparison.Ordinal);
+        }
+
+        Task<ClusterSnapshot> DescribeAsync(string? token) =>
+            new AnyPortClient(new(connections, _time), token, _time).DescribeAsync(server.GrpcAddress);
     }
 
     public void Dispose()

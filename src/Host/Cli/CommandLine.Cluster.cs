@@ -88,7 +88,7 @@ internal static partial class CommandLine
         var cluster = new Command(
             "cluster",
             "Print the nodes, channels, shards, lag and recent moves of the cluster at --address, or of the `cluster up` in --data. "
-            + "Exit codes: 0 success; 2 invalid arguments; 3 no leader answers")
+            + "Exit codes: 0 success; 2 invalid arguments or rejected credentials; 3 no leader answers")
         {
             address, json,
         };

@@ -1,4 +1,5 @@
 using System.Text;
+using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.Host.Cluster;
@@ -35,7 +36,8 @@ internal static class InspectClusterVerb
 
         // The command asks only once, and its timeout includes compiling the gRPC client in a new process.
         var client = new ClusterClient(connections, time) { DescribeTimeout = TimeSpan.FromSeconds(10) };
-        return await new RemoteView(() => options.CoordinatorAddress, client, time).TakeAsync();
+        var peers = new AnyPortClient(client, ClientToken.FromEnvironment(), time);
+        return await new RemoteView(() => options.CoordinatorAddress, peers, time).TakeAsync();
     }
 
     private static async Task<ClusterSnapshot> AskSupervisorAsync(HostOptions options, TimeProvider time, CancellationToken ct)
@@ -45,6 +47,6 @@ internal static class InspectClusterVerb
             ? (await ControlSocket.SendAsync(folder, new(ControlVerb.Inspect), time, ct)).Snapshot
                 ?? throw MiniMilvusException.Unavailable($"the cluster in {folder.Data} was started by an older version")
             : throw MiniMilvusException.Unavailable(
-                $"no cluster is running in {folder.Data}; pass --coordinator HOST:PORT, or the --data of `minimilvus cluster up`");
+                $"no cluster is running in {folder.Data}; pass --address HOST:PORT, or the --data of `minimilvus cluster up`");
     }
 }
