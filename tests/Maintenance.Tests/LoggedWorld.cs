@@ -319,6 +319,13 @@ internal sealed class LoggedWorld : IAsyncDisposable
     public async Task CollectFirstLogSegmentAsync()
     {
         DeleteLog();
+        await ForgetFirstLogSegmentAsync();
+    }
+
+    public void DeleteFirstLogSegment() => File.Delete(Directory.GetFiles(_folder.Path, "00000000.wal", SearchOption.AllDirectories)[0]);
+
+    public async Task ForgetFirstLogSegmentAsync()
+    {
         var record = (await _meta.RangeAsync("", Never)).Entries.First(e => e.Value.Span.IndexOf("lastEntry"u8) >= 0);
         await _meta.TransactAsync([], [new MetaOperation.Delete(record.Key)], Never);
     }
@@ -414,8 +421,9 @@ internal sealed class LoggedWorld : IAsyncDisposable
         new BackupJob(Inspector, new ReadOnlyObjectStore(_objects!), Look(), target, TimeProvider.System, freshBytesMax)
             .RunAsync("default", "logged", point, Never);
 
-    internal BackupRun NewBackupRun(Func<BackupManifest, Task> report) =>
-        new(new(Inspector, new ReadOnlyObjectStore(_objects!), Look()), TimeProvider.System) { Report = report };
+    internal BackupSource NewSource() => new(Inspector, new ReadOnlyObjectStore(_objects!), Look());
+
+    internal BackupRun NewBackupRun(Func<BackupManifest, Task> report) => new(NewSource(), TimeProvider.System) { Report = report };
 
     /// <summary>What a backup holds, row by row in the order that a restore inserts them.</summary>
     public static async Task<List<LoggedRow>> RestoredAsync(IObjectStore store, long batchBytes = 1 << 20)

@@ -1,6 +1,7 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Segments;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Inspection;
@@ -28,6 +29,15 @@ internal sealed record BackupSource(LogInspector Logs, IObjectStore Files, Func<
 
     public async ValueTask<MetaRange> ReadMetadataAsync(CancellationToken ct) =>
         await Metadata(ct) ?? throw MiniMilvusException.Unavailable("cannot list collections without metadata");
+
+    /// <summary>An unreadable file is damage only if the catalog still references it. Otherwise the reader must restart.</summary>
+    public async Task RequireInUseAsync(string path, MiniMilvusException error, CancellationToken ct)
+    {
+        if (!ObjectCheck.Named(await ReadMetadataAsync(ct)).Contains(path))
+        {
+            throw MiniMilvusException.Unavailable($"the server replaced a file while it was read: {error.Message}", error);
+        }
+    }
 
     public async ValueTask<List<LogInspection>> InspectAsync(List<CollectionRecord> collections, MetaRange known, CancellationToken ct)
     {

@@ -137,12 +137,12 @@ internal sealed class CollectionCut
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
             {
-                await RequireInUseAsync(segment.ManifestPath, e, ct);
+                await _source.RequireInUseAsync(segment.ManifestPath, e, ct);
                 var recovered = await new SegmentRecovery(_catalog, collection.Schema, _source.Files, LogOf(segment.Channel))
                     .ReadAsync(segment, ct);
                 if (recovered.LostRows > 0)
                 {
-                    await RequireInUseAsync(segment.ManifestPath, e, ct);
+                    await _source.RequireInUseAsync(segment.ManifestPath, e, ct);
                     AddGap(collection.Id, $"up to {recovered.LostRows} rows are missing", e);
                 }
 
@@ -242,15 +242,6 @@ internal sealed class CollectionCut
         selected.Exists(c => after.FindCollection(c.Id)?.State != DdlState.Created)
         || before.Aliases.Any(alias => !after.Aliases.ContainsKey(alias.Key) && selected.Exists(c => c.Id == alias.Value.Collection));
 
-    /// <summary>An unreadable file is damage only if the catalog still references it. Otherwise the backup must restart.</summary>
-    private async Task RequireInUseAsync(string path, MiniMilvusException error, CancellationToken ct)
-    {
-        if (!ObjectCheck.Named(await _source.ReadMetadataAsync(ct)).Contains(path))
-        {
-            throw MiniMilvusException.Unavailable($"the server replaced a file during the backup: {error.Message}", error);
-        }
-    }
-
     private StoredLog LogOf(VChannel shard) => new(_source.Logs, _sources.Find(source => source.Log.Name == shard.PChannel.Name).Log);
 
     private void AddGap(CollectionId collection, string effect, MiniMilvusException damage) =>
@@ -331,7 +322,7 @@ internal sealed class CollectionCut
         {
             var recovery = new DeleteRecovery(_catalog, _source.Files, LogOf(file.Channel));
             var recovered = await recovery.ReadAsync([file], ct);
-            await RequireInUseAsync(file.Path, e, ct);
+            await _source.RequireInUseAsync(file.Path, e, ct);
             if (recovered is null && !recovery.IsObsolete(file))
             {
                 AddGap(file.Collection, $"up to {file.Deletes} deletes are missing", e);
