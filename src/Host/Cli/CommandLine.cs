@@ -30,6 +30,9 @@ internal static partial class CommandLine
     /// <summary>How long a verb that is interrupted may take to take away what it has half made.</summary>
     private static readonly TimeSpan s_cleaningTimeMax = TimeSpan.FromMinutes(1);
 
+    /// <summary>By default, a value that starts with @, such as a key, would name a file of arguments.</summary>
+    private static readonly ParserConfiguration s_parser = new() { ResponseFileTokenReplacer = null };
+
     /// <summary>
     /// Parses and runs. Settings by their own keys (<c>--section.key VALUE</c>) are taken out first: the parser does not know them, and
     /// would take their values for a verb's arguments.
@@ -38,7 +41,7 @@ internal static partial class CommandLine
     {
         var (settings, rest) = TakeSettings(args);
         var isAsked = rest.Any(t => t is "--help" or "-h" or "-?" or "--version");
-        var parsed = isAsked ? ParseForHelp(rest) : Build(settings).Parse(rest);
+        var parsed = isAsked ? ParseForHelp(rest) : Build(settings).Parse(rest, s_parser);
         return parsed.Errors.Count > 0 && !isAsked
             ? RefuseAsync(parsed)
             : parsed.InvokeAsync(new()
@@ -54,7 +57,7 @@ internal static partial class CommandLine
     {
         var root = Build([]);
         TakeNoMore(root);
-        var parsed = root.Parse(args);
+        var parsed = root.Parse(args, s_parser);
         var globals = root.Options.Where(option => Known.Any(k => k.Option == option.Name));
         HelpPages.Prepare(PathOf(parsed.CommandResult), parsed.CommandResult.Command, globals);
         return parsed;
@@ -199,32 +202,6 @@ internal static partial class CommandLine
         return root;
     }
 
-    private static Command Inspect(Func<ParseResult, Settings> load)
-    {
-        var name = new Argument<string?>("name") { Description = "The log to show (default: list all)", Arity = ArgumentArity.ZeroOrOne };
-        var segment = new Option<long?>("--segment") { Description = "Show only this segment of the log" };
-        var entries = new Option<bool>("--entries") { Description = "Show the messages of each block" };
-        var hex = new Option<bool>("--hex") { Description = "Show the bytes of each block's header" };
-        var log = new Command(
-            "log",
-            "Print the segments, blocks and entries of a log. Exit codes: 0 success; "
-            + "1 confirmed data is damaged; 2 invalid arguments or no such log; 3 folder or bucket unreachable")
-        {
-            name, segment, entries, hex,
-        };
-        log.TreatUnmatchedTokensAsErrors = false;
-        log.SetAction((parsed, ct) => GuardAsync(() => InspectVerb.RunAsync(
-            load(parsed).Options,
-            new InspectRequest(CheckName(parsed.GetValue(name)), parsed.GetValue(segment), parsed.GetValue(entries), parsed.GetValue(hex)),
-            Console.Out,
-            TimeProvider.System,
-            ct), Unreachable));
-        return new Command("inspect", "Show a log or the state of a cluster. Read-only; the server may be running")
-        {
-            log, InspectCluster(load),
-        };
-    }
-
     private static Command Verify(Func<ParseResult, Settings> load)
     {
         var againstLog = new Option<bool>("--against-log")
@@ -262,12 +239,6 @@ internal static partial class CommandLine
             () => DoctorVerb.RunAsync(load(parsed).Options, parsed.GetValue(json), Console.Out, TimeProvider.System, ct)));
         return doctor;
     }
-
-    private static string? CheckName(string? name) =>
-        name?.StartsWith('-') == true
-            ? throw MiniMilvusException.Invalid(
-                $"command line: expected the name of a log, found '{name}', which is not a known option or setting")
-            : name;
 
     /// <summary><c>--streamingnode.segmentRowsMax 5</c> → <c>StreamingNode:SegmentRowsMax = 5</c>.</summary>
     private static void AddDotted(IReadOnlyList<string> tokens, Dictionary<string, string?> given, Command command)

@@ -62,6 +62,9 @@ public sealed class ZeroDiskVerbTests(SharedS3 s3) : IAsyncLifetime
         Assert.Matches(@"block 0: data, \d+ bytes, \d+ entries 0/0\.\.0/\d+, epoch 1, confirmed 0/0, checksums valid", text);
         Assert.Contains("00000000  5750424b", text, StringComparison.Ordinal);
         Assert.Matches(@"ok +owner lease +free", before.Doctor);
+        (code, text) = await RunAsync("inspect", "log", "--collection", "zero", "--key", "1");
+        Assert.True(code == 0, text);
+        Assert.Matches(@"\d+/\d+ +inserted into partition .*\nnow: in sealed segment", text.ReplaceLineEndings("\n"));
         var backup = Path.Combine(_folder.Data, "backup");
         (code, text) = await RunAsync("backup", "zero", "--to", backup);
         Assert.True(code == 0, text);
