@@ -95,6 +95,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     internal IEnumerable<VChannel> FailingShards => _shards.All.Where(s => s.IsFailing).Select(s => s.Channel);
 
+    /// <summary>The segments in memory. Rows include the deleted ones, which are read first and so never exceed them.</summary>
+    internal IEnumerable<(int Deleted, LoadedSegment Segment)> ResidentSegments =>
+        _shards.All.SelectMany(s => s.LoadedShard?.Snapshot.Segments ?? []).Select(s => (s.Deletes.Count, s.Describe()));
+
     /// <summary>Bytes of growing rows and their graphs.</summary>
     internal long GrowingBytes => _parts.Growing.Used;
 

@@ -40,6 +40,63 @@ public sealed class EventHubTests
     }
 
     [Fact]
+    public async Task Log_that_opens_after_a_viewer_has_joined_shows_its_replayed_entries()
+    {
+        var open = _pipeline.State;
+        _pipeline.State = new([open.Logs[0] with { IsOwned = false }]);
+        await using var watcher = await WatchAsync();
+
+        _pipeline.Recent.AddRange([(FakePipeline.InsertOf(3, "x"), 100), (FakePipeline.InsertOf(4, "x"), 100)]);
+        _pipeline.State = open;
+        _pipeline.Insert(5);
+        await LookAgainAsync();
+
+        await using var later = new Watcher(_pipeline.Hub.Join()!);
+        await _pipeline.FrameAsync();
+        Assert.Equal(["0/3", "0/4", "0/5"], PositionsOf((await later.NextAsync())!.Value[0].Data.GetProperty("logs")[0]));
+        Assert.Equal(["0/3", "0/4", "0/5"], PositionsOf((await watcher.NextAsync())!.Value[0].Data).Order());
+
+        static IEnumerable<string?> PositionsOf(JsonElement log) => Entries(log).Select(e => e.GetProperty("position").GetString());
+    }
+
+    [Fact]
+    public async Task Timings_outlive_the_last_viewer()
+    {
+        await using (await WatchAsync())
+        {
+            _pipeline.Insert(5);
+            await _pipeline.FrameAsync();
+        }
+
+        _pipeline.Time.Advance(Bounds.FrameInterval);
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (_pipeline.Hub.IsEnabled)
+        {
+            deadline.Token.ThrowIfCancellationRequested();
+            await Task.Yield();
+        }
+
+        _pipeline.Recent.Add((FakePipeline.InsertOf(5, "x"), 100));
+
+        await using var reloaded = new Watcher(_pipeline.Hub.Join()!);
+        var entry = Assert.Single(Entries((await reloaded.NextAsync())!.Value[0].Data.GetProperty("logs")[0]));
+        Assert.True(entry.GetProperty("stations").TryGetProperty("durable", out _));
+    }
+
+    [Fact]
+    public async Task State_is_marked_as_outdated_while_it_cannot_be_looked_up()
+    {
+        await using var watcher = await WatchAsync();
+        foreach (var isDown in new[] { true, false })
+        {
+            _pipeline.IsCatalogDown = isDown;
+            await LookAgainAsync();
+            var (name, data) = Assert.Single((await watcher.NextAsync())!.Value);
+            Assert.Equal(("catalog", isDown), (name, data.GetProperty("outdated").GetBoolean()));
+        }
+    }
+
+    [Fact]
     public async Task Entry_carries_its_stations_and_moves_the_marks()
     {
         await using var watcher = await WatchAsync();
@@ -252,6 +309,12 @@ public sealed class EventHubTests
     }
 
     private static IEnumerable<JsonElement> Entries(JsonElement log) => log.GetProperty("entries").EnumerateArray();
+
+    private async Task LookAgainAsync()
+    {
+        _pipeline.Time.Advance(Bounds.StateInterval);
+        await _pipeline.Time.DueWithinAsync(Bounds.FrameInterval);
+    }
 
     private async Task<Watcher> WatchAsync()
     {

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
@@ -34,7 +35,10 @@ internal sealed class FakePipeline : IPipelineSource
     public PipelineState State { get; set; } = new(
         [new LogState(Log, new Term(1), true, default, [new ShardName(Shard, "docs")], [], null)]);
 
-    public ValueTask<PipelineState> LookAsync(CancellationToken ct) => new(State);
+    public bool IsCatalogDown { get; set; }
+
+    public ValueTask<PipelineState> LookAsync(CancellationToken ct) =>
+        IsCatalogDown ? throw MiniMilvusException.Unavailable("the catalog is down") : new(State);
 
     IReadOnlyList<(LogMessage Message, long Bytes)> IPipelineSource.RecentOf(string log, int count) => Recent;
 

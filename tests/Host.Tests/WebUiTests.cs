@@ -96,7 +96,7 @@ public sealed class WebUiTests : IAsyncLifetime, IDisposable
     [Fact]
     public void Counts_include_the_segments_that_are_not_listed()
     {
-        var segment = new SegmentView(default, "shard", "growing", 0, 0, default, default, [], default);
+        var segment = new SegmentView(default, "shard", "growing", Size: null, default, default, [], default);
         var buffer = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(buffer))
         {

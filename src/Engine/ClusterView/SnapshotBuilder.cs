@@ -91,13 +91,15 @@ internal sealed class SnapshotBuilder(CatalogSnapshot catalog, IReadOnlyDictiona
         let collection = catalog.FindCollection(records.Key)
         where collection is not null
         from subscriber in SubscriberLag.Of([.. records], now)
-        select new SubscriberView(collection.Name, subscriber.Subscription?.Name, subscriber.Peers.Count, subscriber.Lag.TotalSeconds);
+        select new SubscriberView(
+            ShardStatus.NameOf(collection), subscriber.Subscription?.Name, subscriber.Peers.Count, subscriber.Lag.TotalSeconds);
 
     private IEnumerable<ShardView> ShardsOf(CollectionRecord collection) =>
         from shard in collection.Channels
         from replica in catalog.ReplicasOf(shard).DefaultIfEmpty()
         let node = replica is null ? null : NodeIdentity.Of(catalog.Sessions[replica.NodeId])
-        select new ShardView(shard.Name, replica?.State.ToString().ToLowerInvariant() ?? ShardView.Unassigned, node, collection.Name);
+        let state = replica?.State.ToString().ToLowerInvariant() ?? ShardView.Unassigned
+        select new ShardView(shard.Name, state, node, ShardStatus.NameOf(collection));
 
     private IEnumerable<(long Node, PChannel Channel, Lag Lag)> QueryLags(NodeSession node) =>
         from read in reports.GetValueOrDefault(node.Address)?.Reads ?? []

@@ -3,7 +3,6 @@ using System.Text;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Messages;
-using MiniMilvus.Core.Query;
 using MiniMilvus.LiveView.Events;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Storage.Catalog;
@@ -32,13 +31,13 @@ internal sealed class RolePipelineSource(
     public async ValueTask<PipelineState> LookAsync(CancellationToken ct)
     {
         var snapshot = catalog.Current;
-        var loaded = await LoadedAsync(snapshot, ct);
-        var owned = streamingNode?.Channels.ToHashSet() ?? [];
+        var resident = ResidentSizes();
+        var open = streamingNode?.Backlogs.Select(b => (b.Assignment.Channel, b.Assignment.Term)).ToHashSet() ?? [];
         var logs = ImmutableArray.CreateBuilder<LogState>();
         foreach (var assignment in snapshot.Assignments.Values)
         {
             var channel = assignment.Channel;
-            var isOwned = owned.Contains(channel);
+            var isOwned = open.Contains((channel, assignment.Term));
             // Elsewhere the marks would have to be read from the log's storage, where each request may cost money.
             var known = isOwned ? await woodpecker.GetWatermarksAsync(channel.Name, ct) : default;
             var shards = snapshot.Collections.Values.OrderBy(c => c.Id).SelectMany(c => c.Channels.Select(v => (Collection: c, Shard: v)))
@@ -48,8 +47,8 @@ internal sealed class RolePipelineSource(
             var marks = new LogMarks(known.Durable, known.Confirmed, InFiles(snapshot, shards.Select(s => s.Shard)), known.TruncatedUntil);
             logs.Add(new LogState(
                 channel.Name, assignment.Term, isOwned, marks,
-                [.. shards.Select(s => new ShardName(s.Shard.Name, s.Collection.Name))],
-                [.. records.OrderBy(s => s.Id).Select(s => ViewOf(s, loaded.GetValueOrDefault(s.Id)))],
+                [.. shards.Select(s => new ShardName(s.Shard.Name, ShardStatus.NameOf(s.Collection)))],
+                [.. records.OrderBy(s => s.Id).Select(s => ViewOf(s, resident.GetValueOrDefault(s.Id)))],
                 isOwned ? await HolderAsync(channel, marks, snapshot, shards.Select(s => s.Shard), records, ct) : null));
         }
 
@@ -60,33 +59,31 @@ internal sealed class RolePipelineSource(
     private static LogPosition InFiles(CatalogSnapshot snapshot, IEnumerable<VChannel> shards) =>
         shards.Select(s => snapshot.CheckpointOf(s)?.Position ?? LogPosition.Beginning).DefaultIfEmpty(LogPosition.Beginning).Min();
 
-    private static SegmentView ViewOf(SegmentRecord record, LoadedSegment? loaded) => new(
-        record.Id, record.Channel.Name,
-        record.State switch
+    /// <summary>The catalog learns a segment's size when its files are written. Until then, only its query node knows.</summary>
+    private static SegmentView ViewOf(SegmentRecord record, SegmentSize? resident)
+    {
+        var state = record.State switch
         {
             SegmentState.Growing => "growing",
             SegmentState.Compacting => "compacting",
             SegmentState.Compacted => "compacted",
             _ => record.Indexes.All(i => MatchIndexes.IsMatchIndex(i.IndexId)) ? "sealed" : "indexed",
-        },
-        record.Rows > 0 ? record.Rows : loaded?.Rows ?? 0, record.Bytes > 0 ? record.Bytes : loaded?.Bytes ?? 0,
-        record.Start, record.End, record.CompactedFrom, record.CompactedTo);
+        };
+        var size = record.State is SegmentState.Growing or SegmentState.Compacting
+            ? resident
+            : new SegmentSize(record.Rows, record.Bytes, resident?.Deleted);
+        return new(record.Id, record.Channel.Name, state, size, record.Start, record.End, record.CompactedFrom, record.CompactedTo);
+    }
 
-    /// <summary>The catalog learns how many rows a segment has when it is flushed; until then its query node knows.</summary>
-    private async ValueTask<Dictionary<SegmentId, LoadedSegment>> LoadedAsync(CatalogSnapshot snapshot, CancellationToken ct)
+    private Dictionary<SegmentId, SegmentSize> ResidentSizes()
     {
-        var loaded = new Dictionary<SegmentId, LoadedSegment>();
-        foreach (var collection in queryNode is null
-            ? []
-            : snapshot.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created }))
+        var sizes = new Dictionary<SegmentId, SegmentSize>();
+        foreach (var (deleted, segment) in queryNode?.ResidentSegments ?? [])
         {
-            foreach (var segment in (await queryNode!.GetLoadStatusAsync(collection.Id, ct)).Segments)
-            {
-                loaded[segment.Id] = segment;
-            }
+            sizes[segment.Id] = new SegmentSize(segment.Rows, segment.Bytes, deleted);
         }
 
-        return loaded;
+        return sizes;
     }
 
     /// <summary>The lowest of what truncation waits for (S3); null when nothing of the log is kept for anybody.</summary>
@@ -95,10 +92,11 @@ internal sealed class RolePipelineSource(
         IReadOnlyList<SegmentRecord> segments, CancellationToken ct)
     {
         var holders = new List<LogHolder>();
+        var growingByShard = segments.Where(s => s.State == SegmentState.Growing).ToLookup(s => s.Channel);
         foreach (var shard in shards)
         {
             var position = snapshot.CheckpointOf(shard)?.Position ?? LogPosition.Beginning;
-            var growing = segments.Where(s => s.Channel == shard && s.State == SegmentState.Growing).MinBy(s => s.Id);
+            var growing = growingByShard[shard].MinBy(s => s.Id);
             holders.Add(
                 growing is null
                     ? new("checkpoint", shard.Name, shard.Name, position)

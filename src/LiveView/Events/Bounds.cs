@@ -9,8 +9,8 @@ internal static class Bounds
     /// <summary>How often segments, marks and whatever holds a log back are looked up.</summary>
     public static readonly TimeSpan StateInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>After so long without a change a comment is sent, which shows who has gone.</summary>
-    public static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(10);
+    /// <summary>After so long without a change, a comment is sent. The page treats a longer silence as a frozen server.</summary>
+    public static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(2);
 
     public const int Viewers = 16;
 

@@ -116,8 +116,11 @@ internal sealed class EventFormat(WallClock clock, bool showsNames)
             Segment(json, "segment", segment.Id);
             json.WriteString("shard", segment.Shard);
             json.WriteString("state", stateOf(segment));
-            json.WriteNumber("rows", segment.Rows);
-            json.WriteNumber("bytes", segment.Bytes);
+            if (segment.Size is { } size)
+            {
+                Size(json, size);
+            }
+
             Segment(json, "into", segment.Into);
             if (!segment.From.IsEmpty)
             {
@@ -156,6 +159,7 @@ internal sealed class EventFormat(WallClock clock, bool showsNames)
         json.WriteString("shard", search.Shard);
         json.WriteNumber("up_to", search.Guarantee.UnixMilliseconds);
         json.WriteNumber("results", search.Results);
+        json.WriteNumber("shard_count", search.ShardCount);
         Times(json, search.Times);
         json.WriteStartArray("shards");
         foreach (var shard in search.Shards)
@@ -188,6 +192,16 @@ internal sealed class EventFormat(WallClock clock, bool showsNames)
         }
 
         json.WriteEndObject();
+    }
+
+    private static void Size(Utf8JsonWriter json, SegmentSize size)
+    {
+        json.WriteNumber("rows", size.Rows);
+        json.WriteNumber("bytes", size.Bytes);
+        if (size.Deleted is { } deleted)
+        {
+            json.WriteNumber("deleted", deleted);
+        }
     }
 
     private static void Segment(Utf8JsonWriter json, string name, SegmentId segment)

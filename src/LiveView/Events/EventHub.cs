@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging.Abstractions;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 
@@ -17,6 +18,12 @@ internal sealed class EventHub(TimeProvider time, bool showsNames) : IStationSin
     private readonly AsyncLocal<RequestTrace?> _request = new();
     private readonly Channel<StationReport> _reports =
         Channel.CreateBounded<StationReport>(new BoundedChannelOptions(Bounds.QueuedEvents) { SingleReader = true });
+
+    /// <summary>Outlives its viewers, so that a reloaded page still has the timings.</summary>
+    private readonly PipelineView _view = new();
+
+    /// <summary>For each log, the term in which its recent entries were read.</summary>
+    private readonly Dictionary<string, Term> _recentTerms = [];
 
     private IPipelineSource? _source;
     private ILogger _logger = NullLogger.Instance;
@@ -135,28 +142,20 @@ internal sealed class EventHub(TimeProvider time, bool showsNames) : IStationSin
             // Of somebody who watched before.
         }
 
-        var view = new PipelineView();
-        var composer = new FrameComposer(view, new EventFormat(new WallClock(time), showsNames));
-        await LookAsync(view, source);
-        foreach (var log in view.State.Logs)
-        {
-            foreach (var (message, bytes) in source.RecentOf(log.Name, Bounds.EntriesOfSnapshot))
-            {
-                view.Remember(log.Name, new EntryView(message.Position, message, bytes));
-            }
-        }
-
+        var composer = new FrameComposer(_view, new EventFormat(new WallClock(time), showsNames));
+        _recentTerms.Clear();
+        await LookAsync(source);
         var (lookedAt, spokeAt) = (time.GetTimestamp(), time.GetTimestamp());
         while (true)
         {
             for (var i = 0; i < Bounds.QueuedEvents && _reports.Reader.TryRead(out var report); i++)
             {
-                view.Apply(report);
+                _view.Apply(report);
             }
 
-            if (view.IsStateStale || time.GetElapsedTime(lookedAt) >= Bounds.StateInterval)
+            if (_view.IsStateStale || time.GetElapsedTime(lookedAt) >= Bounds.StateInterval)
             {
-                await LookAsync(view, source);
+                await LookAsync(source);
                 lookedAt = time.GetTimestamp();
             }
 
@@ -183,17 +182,30 @@ internal sealed class EventHub(TimeProvider time, bool showsNames) : IStationSin
         }
     }
 
-    /// <summary>While the metadata do not answer, the last picture stands.</summary>
-    private async ValueTask LookAsync(PipelineView view, IPipelineSource source)
+    /// <summary>While the metadata store does not answer, viewers see the last state, marked as outdated.</summary>
+    private async ValueTask LookAsync(IPipelineSource source)
     {
         using var deadline = new CancellationTokenSource(Bounds.StateInterval, time);
         try
         {
-            view.Show(await source.LookAsync(deadline.Token));
+            _view.Show(await source.LookAsync(deadline.Token));
+            ReadRecentEntries(source);
         }
         catch (Exception e) when (e is MiniMilvusException { IsRetriable: true } or OperationCanceledException)
         {
+            _view.IsOutdated = true;
             Log.StateUnknown(_logger, e.Message);
+        }
+    }
+
+    /// <summary>A log can open at any time, as after a restart or a takeover, and no station reports the entries that it replays.</summary>
+    private void ReadRecentEntries(IPipelineSource source)
+    {
+        foreach (var log in _view.State.Logs.Where(l => l.IsOwned && _recentTerms.GetValueOrDefault(l.Name) != l.Term))
+        {
+            var recent = source.RecentOf(log.Name, Bounds.EntriesOfSnapshot);
+            _view.Remember(log.Name, [.. recent.Select(r => new EntryView(r.Message.Position, r.Message, r.Bytes))]);
+            _recentTerms[log.Name] = log.Term;
         }
     }
 }

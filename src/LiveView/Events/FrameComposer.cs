@@ -10,6 +10,7 @@ internal sealed class FrameComposer(PipelineView view, EventFormat format)
     private readonly Dictionary<string, (LogMarks Marks, string Readers)> _marks = [];
     private readonly Dictionary<string, byte[]> _states = [];
     private PipelineState? _state;
+    private bool _isOutdated;
     private ILookup<string, ReaderView> _readers = Array.Empty<ReaderView>().ToLookup(r => r.Log);
 
     /// <summary>Null when nothing has changed.</summary>
@@ -39,6 +40,12 @@ internal sealed class FrameComposer(PipelineView view, EventFormat format)
         }
 
         _state = view.State;
+        if (_isOutdated != view.IsOutdated)
+        {
+            _isOutdated = view.IsOutdated;
+            events.Add(("catalog", json => json.WriteBoolean("outdated", view.IsOutdated)));
+        }
+
         var (searches, all) = view.TakeSearches();
         events.AddRange(searches.Select(s => ("search", (Action<Utf8JsonWriter>)(json => format.Search(json, s)))));
         if (all > searches.Count)
@@ -55,6 +62,7 @@ internal sealed class FrameComposer(PipelineView view, EventFormat format)
         ("snapshot", json =>
         {
             EventFormat.Stations(json);
+            json.WriteBoolean("outdated", view.IsOutdated);
             json.WriteStartArray("logs");
             foreach (var log in view.Logs)
             {

@@ -29,24 +29,27 @@ internal sealed class LogView(string name)
 
     public void Raise(LogMarks marks) => Marks = Marks.Raise(marks);
 
-    /// <summary>An entry that was there before anybody watched: new viewers see it, and no frame tells of it.</summary>
-    public void Remember(EntryView entry)
+    /// <summary>Adds entries that no station has reported, because they were replayed or written while there was no viewer.</summary>
+    public void Remember(IEnumerable<EntryView> entries)
     {
-        if (_byPosition.TryAdd(entry.Position, entry))
+        foreach (var entry in entries)
         {
-            entry.IsChanged = false;
-            _newestTick = _ticked = Timestamp.Later(_newestTick, entry.Tick);
+            _byPosition.TryAdd(entry.Position, entry);
+            _newestTick = Timestamp.Later(_newestTick, entry.Tick);
+            _ticked = Timestamp.Later(_ticked, entry.Tick);
+        }
+
+        _entries.Clear();
+        foreach (var entry in _byPosition.Values.OrderBy(e => e.Position))
+        {
             _entries.Enqueue(entry);
         }
+
+        Trim();
     }
 
     public void Add(EntryView entry)
     {
-        if (!_byPosition.TryAdd(entry.Position, entry))
-        {
-            return;
-        }
-
         foreach (var group in _groups)
         {
             if (entry.Position >= group.From && entry.Position < group.Until)
@@ -55,13 +58,18 @@ internal sealed class LogView(string name)
             }
         }
 
+        if (_byPosition.TryGetValue(entry.Position, out var remembered))
+        {
+            remembered.Times.Add(entry.Times);
+            remembered.IsChanged = true;
+            return;
+        }
+
         _newestTick = Timestamp.Later(_newestTick, entry.Tick);
+        _byPosition.Add(entry.Position, entry);
         _entries.Enqueue(entry);
         _fresh.Add(entry);
-        while (_entries.Count > Bounds.Entries && _entries.Peek() != _fresh[0])
-        {
-            _byPosition.Remove(_entries.Dequeue().Position);
-        }
+        Trim();
     }
 
     public void Reach(LogPosition position, Station station, long at)
@@ -162,6 +170,14 @@ internal sealed class LogView(string name)
         shown.AddRange(_entries.Where(e => e.IsChanged && !isNew.Contains(e)).Take(Bounds.ChangedEntriesOfFrame));
         shown.ForEach(e => e.IsChanged = false);
         return (shown, leftOut);
+    }
+
+    private void Trim()
+    {
+        while (_entries.Count > Bounds.Entries && _entries.Peek() != _fresh.FirstOrDefault())
+        {
+            _byPosition.Remove(_entries.Dequeue().Position);
+        }
     }
 
     private IEnumerable<EntryView> Between(LogPosition from, LogPosition until) =>

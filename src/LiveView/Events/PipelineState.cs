@@ -16,13 +16,18 @@ internal sealed record LogState(
     string Name, Term Term, bool IsOwned, LogMarks Marks, ImmutableArray<ShardName> Shards, ImmutableArray<SegmentView> Segments,
     LogHolder? Holder);
 
-/// <summary>A shard, and the collection that it belongs to.</summary>
+/// <summary>A shard and its collection, which is DATABASE.NAME outside the default database.</summary>
 internal sealed record ShardName(string Shard, string Collection);
 
 /// <param name="State">growing, writing, sealed, indexed, compacting or compacted.</param>
+/// <param name="Size">Null if this process does not know it.</param>
 internal sealed record SegmentView(
-    SegmentId Id, string Shard, string State, long Rows, long Bytes, LogPosition Start, LogPosition End, ImmutableArray<SegmentId> From,
+    SegmentId Id, string Shard, string State, SegmentSize? Size, LogPosition Start, LogPosition End, ImmutableArray<SegmentId> From,
     SegmentId Into);
+
+/// <param name="Rows">Includes the deleted ones.</param>
+/// <param name="Deleted">Null unless this process has the segment in memory.</param>
+internal sealed record SegmentSize(long Rows, long Bytes, long? Deleted);
 
 /// <summary>Whoever needs the oldest part of a log, and so keeps it from being truncated.</summary>
 /// <param name="Kind">growing segment, checkpoint, reader, subscription or subscribers.</param>

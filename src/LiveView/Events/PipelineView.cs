@@ -23,6 +23,9 @@ internal sealed class PipelineView
     /// <summary>Whether a segment has just changed, so that the state should be looked up before its time.</summary>
     public bool IsStateStale { get; private set; }
 
+    /// <summary>Whether the last lookup failed, so that <see cref="State"/> is from an earlier one.</summary>
+    public bool IsOutdated { get; set; }
+
     public LogView Log(string name) => _logs.TryGetValue(name, out var log) ? log : _logs[name] = new LogView(name);
 
     /// <summary>Whether the log says that no more rows of it follow, as far as its newest entries tell.</summary>
@@ -32,7 +35,7 @@ internal sealed class PipelineView
 
     public void Show(PipelineState state)
     {
-        (State, IsStateStale) = (state, false);
+        (State, IsStateStale, IsOutdated) = (state, false, false);
         foreach (var log in state.Logs)
         {
             Log(log.Name).Raise(log.Marks);
@@ -102,10 +105,10 @@ internal sealed class PipelineView
         }
     }
 
-    public void Remember(string log, EntryView entry)
+    public void Remember(string log, List<EntryView> entries)
     {
-        Log(log).Remember(entry);
-        Note(entry);
+        Log(log).Remember(entries);
+        entries.ForEach(Note);
     }
 
     /// <summary>Searches that have ended since the last time, the newest when there are many; and how many there were.</summary>

@@ -24,6 +24,9 @@ internal sealed class RequestTrace(long id, StationWay way)
 
     public Timestamp Guarantee { get; private set; }
 
+    /// <summary>How many shards were searched. Only those in this process are in <see cref="Shards"/>.</summary>
+    public long ShardCount { get; private set; }
+
     public long Results { get; private set; }
 
     public void Reach(in StationEvent value, long at)
@@ -33,6 +36,9 @@ internal sealed class RequestTrace(long id, StationWay way)
         {
             case Station.ReadTimestampChosen:
                 (Shard, Guarantee) = (value.Channel, value.Tick);
+                break;
+            case Station.SearchSent:
+                ShardCount = value.Count;
                 break;
             case Station.SafeTimeReached when _shards.Count < Bounds.ShardsOfSearch:
                 // A retry, a hybrid search or a slow log owner causes several checks of a shard. The first counts, or the first that waits.

@@ -6,6 +6,7 @@ import { drawLinks } from './links.js';
 import { drawNodes, idleChannels, lagText, nameOf, stateLabel } from './nodes.js';
 import { drawFaults } from './faults.js';
 import { drawRecall } from './recall.js';
+import { problemOf, request } from './server.js';
 import { duration, element, plural } from './text.js';
 
 const POLL_MS = 400;
@@ -51,19 +52,12 @@ function showStatus(text, className) {
   if (at('status').textContent !== text) Object.assign(at('status'), { textContent: text, className });
 }
 
-async function request(path, options) {
-  // Relative to the origin, because fetch rejects a URL that contains the user and password.
-  const response = await fetch(new URL(path, location.origin + location.pathname), { ...options, signal: AbortSignal.timeout(TIMEOUT_MS) });
-  if (!response.ok) throw new Error(await response.text());
-  return response;
-}
-
 async function control(node, verb, peer) {
   at('rejection').textContent = '';
   try {
     const path = ['nodes', node, verb, peer].filter(Boolean).map(encodeURIComponent).join('/');
     // Under the page's own referrer policy, some browsers would send "Origin: null".
-    await request(path, { method: 'POST', referrerPolicy: 'same-origin' });
+    await request(path, { method: 'POST', referrerPolicy: 'same-origin', signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (peer) return;
     // The next snapshot may take a second, because the leader waits for a paused node.
     shown.nodes.find(other => other.name === node).state = STATE_AFTER[verb];
@@ -77,8 +71,8 @@ at('idle').addEventListener('toggle', () => draw(shown));
 
 for (;;) {
   if (!document.hidden) {
-    const cluster = await request('cluster.json').then(response => response.json())
-      .catch(error => showStatus(`The server does not answer (${error.message.trim()})`, 'gone'));
+    const cluster = await request('cluster.json', { signal: AbortSignal.timeout(TIMEOUT_MS) }).then(response => response.json())
+      .catch(error => showStatus(problemOf(error), 'gone'));
     document.querySelector('main').classList.toggle('offline', !cluster);
     if (cluster) draw(cluster);
   }

@@ -1,7 +1,7 @@
 // The lanes below the entries: what each of the two readers has built from the same log.
 
 import { endAt, endOf } from './cells.js';
-import { element, plural } from './text.js';
+import { element, rowsOf } from './text.js';
 import { waitedFor } from './way.js';
 
 export const readers = [
@@ -43,11 +43,11 @@ function drawRun({ segment: id, x, end }, reader, segment, rowCounts) {
   return drawn;
 }
 
-function labelOf(reader, { segment, state, rows: number, into }, rowCounts) {
-  const rows = rowCounts ? plural(number, 'row') : 'rows';
+function labelOf(reader, { segment, state, into, ...size }, rowCounts) {
+  const rows = rowCounts ? rowsOf(size) : 'rows';
   if (reader === 'query node') return `segment ${segment}: ${state === 'growing' ? 'growing' : state === 'indexed' ? 'with its index' : state}${rowCounts ? `, ${rows}` : ''}`;
   return {
-    growing: `buffering ${rows}`, writing: `flushing ${rows}`, sealed: `${rows} in files`, indexed: `${rows} in files, indexed`,
+    growing: `buffering ${rows}`, writing: `flushing ${rows}`, sealed: `in files: ${rows}`, indexed: `in files, indexed: ${rows}`,
     compacting: 'is being compacted', compacted: `compacted into ${into ?? 'another'}`,
   }[state];
 }

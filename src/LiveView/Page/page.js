@@ -4,6 +4,7 @@ import { connect } from './pipeline.js';
 import { drawFaults } from './faults.js';
 import { drawRecall } from './recall.js';
 import { drawSegments } from './segments.js';
+import { request } from './server.js';
 import { mountLegend, mountTape, paceControls } from './tape.js';
 import { Pace } from './pace.js';
 import { duration, element, plural } from './text.js';
@@ -24,8 +25,7 @@ pollCluster();
 
 function draw() {
   const logs = [...pipeline.logs.values()];
-  at('status').textContent = { connecting: 'Connecting …', live: 'Live', gone: 'The server does not answer' }[pipeline.status];
-  at('status').className = pipeline.status;
+  drawStatus();
   const busy = logs.filter(log => log.shards.length > 0);
   busy.forEach(log => place(log, at('logs')));
   const idle = logs.filter(log => log.shards.length === 0);
@@ -41,8 +41,16 @@ function draw() {
   if (pace.mode !== 'paused') drawRest(logs);
 }
 
+function drawStatus() {
+  const live = pipeline.isOutdated ? 'Connected, but the shards and segments may be out of date' : 'Live';
+  const text = { connecting: 'Connecting …', live, gone: pipeline.problem }[pipeline.status];
+  if (at('status').textContent !== text) at('status').textContent = text;
+  at('status').className = pipeline.status === 'live' && pipeline.isOutdated ? '' : pipeline.status;
+  document.querySelector('main').classList.toggle('outdated', text !== 'Live');
+}
+
 function drawRest(logs) {
-  const segments = JSON.stringify(logs.map(log => [log.segments, log.segmentCounts]));
+  const segments = JSON.stringify(logs.map(log => [log.shards, log.segments, log.segmentCounts]));
   if (segments !== drawn) drawSegments(at('segments'), logs);
   drawn = segments;
   at('no-searches').hidden = pipeline.searches.length > 0;
@@ -59,10 +67,8 @@ function drawRest(logs) {
 }
 
 async function pollCluster() {
-  if (!document.hidden && pace.mode !== 'paused') {
-    // Relative to the origin, because fetch rejects a URL that contains the user and password.
-    const url = new URL('cluster.json', location.origin + location.pathname);
-    const cluster = await fetch(url).then(response => response.json()).catch(() => null);
+  if (!document.hidden && pace.mode !== 'paused' && pipeline.status !== 'gone') {
+    const cluster = await request('cluster.json').then(response => response.json()).catch(() => null);
     drawFaults(at('faults'), cluster);
     drawRecall(at('recall'), cluster);
   }

@@ -2,10 +2,10 @@
 // Who shows it decides how fast: see pace.js.
 
 import { beginning, compare, parse } from './position.js';
+import { follow } from './stream.js';
 
 const entriesKept = 320;
 const searchesKept = 6;
-const retryAfter = 1000;
 
 /**
  * Follows the stream at `url` until `close()`, through restarts of the server. `onChange` calls back whenever the picture has changed.
@@ -22,12 +22,24 @@ class Pipeline {
   takeovers = [];
   /** 'connecting', 'live' or 'gone'. */
   status = 'connecting';
+  /** Why the status is 'gone'. */
+  problem = '';
+  /** Whether the server has failed to look up the shards and segments, and repeats what it knew. */
+  isOutdated = false;
   lost = 0;
   #listeners = new Set();
   #heard = 0;
   #url;
-  #source = null;
-  #retry = 0;
+  #following = null;
+  #handlers = {
+    snapshot: snapshot => this.#show(snapshot),
+    log: log => this.#follow(log),
+    segments: state => this.#describe(state),
+    catalog: catalog => this.isOutdated = catalog.outdated,
+    search: search => this.#searched(search),
+    takeover: takeover => this.takeovers = [...this.takeovers, takeover].slice(-20),
+    lost: lost => this.lost += lost.events,
+  };
   #see = () => document.hidden ? this.#leave() : this.#open();
 
   constructor(url) {
@@ -57,35 +69,32 @@ class Pipeline {
   }
 
   #leave() {
-    clearTimeout(this.#retry);
-    this.#source?.close();
+    this.#following?.abort();
   }
 
   #open() {
     this.#leave();
-    const source = this.#source = new EventSource(this.#url);
-    const on = (name, take) => source.addEventListener(name, event => {
-      take(JSON.parse(event.data));
-      this.#changed();
-    });
-    on('snapshot', snapshot => this.#show(snapshot));
-    on('log', log => this.#follow(log));
-    on('segments', state => this.#describe(state));
-    on('search', search => this.#searched(search));
-    on('takeover', takeover => this.takeovers = [...this.takeovers, takeover].slice(-20));
-    on('lost', lost => this.lost += lost.events);
-    source.onerror = () => {
-      // The browser tries again by itself only where the server has answered once; a server that starts refuses at first.
-      source.close();
-      this.status = 'gone';
-      this.#retry = setTimeout(() => this.#open(), retryAfter);
-      this.#changed();
-    };
+    this.#following = new AbortController();
+    this.status = 'connecting';
+    follow(this.#url, this.#following.signal, events => this.#hear(events), problem => this.#fail(problem));
+    this.#changed();
   }
 
-  #show({ stations, logs }) {
-    this.stations = stations;
+  #hear(events) {
+    for (const [name, data] of events) this.#handlers[name]?.(data);
     this.status = 'live';
+    this.#changed();
+  }
+
+  #fail(problem) {
+    this.status = 'gone';
+    this.problem = problem;
+    this.#changed();
+  }
+
+  #show({ stations, logs, outdated }) {
+    this.stations = stations;
+    this.isOutdated = outdated;
     const before = this.logs;
     // Versions go on: who has drawn the old picture must see that this is another.
     this.logs = new Map(logs.map(({ log }) => [log, { ...newLog(log), version: before.get(log)?.version ?? 0 }]));

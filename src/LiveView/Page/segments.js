@@ -1,6 +1,6 @@
 // Segments on their way: a column for each state, from the log to compacted files.
 
-import { count, element, plural } from './text.js';
+import { count, element, rowsOf } from './text.js';
 
 const columns = [
   ['growing', 'Growing', 'in memory, from the log'],
@@ -20,10 +20,10 @@ export function drawSegments(host, logs) {
     const here = segments.filter(segment => segment.state === state).slice(-chipsShown);
     const total = logs.reduce((sum, log) => sum + (log.segmentCounts[state] ?? 0), 0);
     return element('section', { className: `column ${state}` },
-      element('h3', {}, `${name} `, element('b', {}, count(total))),
+      element('h3', {}, `${name} `, element('b', {}, logs.length > 0 ? count(total) : 'unknown')),
       element('small', {}, meaning),
       element('ul', {}, ...here.reverse().map(segment =>
-        element('li', { title: titleOf(segment) }, segment.collection, element('small', {}, plural(segment.rows, 'row'))))),
+        element('li', { title: titleOf(segment) }, segment.collection, element('small', {}, rowsOf(segment))))),
       total > here.length ? element('small', {}, `${count(total - here.length)} not shown`) : null);
   }));
 }

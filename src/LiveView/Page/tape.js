@@ -7,7 +7,7 @@ import { drawLanes, newLanes, readers } from './lanes.js';
 import { drawMarks, heldBack, tellMarks } from './marks.js';
 import { PacedLog, Pace } from './pace.js';
 import { connect } from './pipeline.js';
-import { format, isBelow } from './position.js';
+import { beginning, format, isBelow } from './position.js';
 import { count, element, plural } from './text.js';
 import { describe, waitedBriefly } from './way.js';
 
@@ -61,6 +61,12 @@ export function paceControls(pace) {
   pace.onChange(show);
   show();
   return element('div', { className: 'pace', role: 'group', 'aria-label': 'Playback speed' }, ...buttons);
+}
+
+function namesOn(log) {
+  const names = [...new Set(log.shards.map(shard => shard.collection ?? shard.shard))];
+  if (names.length === 0) return 'No collection';
+  return names.length > 4 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ');
 }
 
 class Tape {
@@ -141,36 +147,41 @@ class Tape {
   }
 
   #state() {
-    return `${this.pipeline.status} ${this.paced.log?.name} ${this.paced.log?.version}`;
+    return `${this.pipeline.status} ${this.pipeline.problem} ${this.paced.log?.name} ${this.paced.log?.version}`;
   }
 
   #draw(log) {
     const isGone = this.pipeline.status === 'gone';
     this.frame.classList.toggle('gone', isGone);
-    this.empty.hidden = Boolean(log?.entries.length);
-    this.body.hidden = this.told.hidden = !log?.entries.length;
-    if (!log?.entries.length) {
-      this.title.textContent = log?.name ?? 'The log';
-      this.empty.textContent = isGone ? 'The server does not answer. The view will reconnect automatically.'
-        : this.pipeline.status === 'connecting' ? 'Connecting …'
-          : log && !log.isWrittenHere ? 'Another process writes this log; its own page shows the entries.' : 'Nothing has been written yet.';
+    // The entries and marks of a log that has moved to another process no longer advance here.
+    const hasEntries = Boolean(log?.isWrittenHere && log.entries.length);
+    this.empty.hidden = hasEntries;
+    this.body.hidden = this.told.hidden = !hasEntries;
+    this.title.replaceChildren(...(log ? [namesOn(log), ' ', element('small', {}, log.name)] : ['The log']));
+    if (!hasEntries) {
+      this.empty.textContent = this.#whyEmpty(log);
       return;
     }
     if (this.name !== log.name) this.#forget();
     this.name = log.name;
-    const carried = [...new Set(log.shards.map(shard => shard.collection ?? shard.shard))];
-    const names = carried.length > 4 ? `${carried.slice(0, 3).join(', ')} and ${carried.length - 3} more` : carried.join(', ');
-    this.title.replaceChildren(names || 'No collection', ' ', element('small', {}, log.name));
     const places = this.#drawCells(log);
     this.layer.querySelectorAll('.mark').forEach(old => old.remove());
     this.layer.append(...drawMarks(log.marks, places), ...this.lanes.filter(lane => !lane.isConnected));
     drawLanes(this.lanes, log, places, search => this.choose({ search }), this.options);
     this.marks.replaceChildren(...tellMarks(log));
-    this.held.textContent = isGone ? 'The server does not answer. Showing its last known state.' : heldBack(log);
+    this.held.textContent = isGone ? `${this.pipeline.problem}. Showing the last known state.` : heldBack(log);
     // Uses the entry's latest state, because it reaches more stations while it is shown.
     const entry = this.#chosen?.entry;
     this.detail.show(entry ? { entry: log.byPosition.get(entry.position.text) ?? entry } : this.#chosen, log, this.pipeline.stations);
     if (this.#isFollowing) this.#glide();
+  }
+
+  #whyEmpty(log) {
+    if (this.pipeline.status === 'gone') return `${this.pipeline.problem}.`;
+    if (this.pipeline.status === 'connecting') return 'Connecting …';
+    if (!log) return 'No such log is known yet.';
+    if (!log.isWrittenHere) return 'This process does not have this log open. The page of its streaming node shows the entries.';
+    return isBelow(beginning, log.marks.confirmed) ? 'This process has no recent entries in memory.' : 'Nothing has been written yet.';
   }
 
   /** Scrolls to the newest entry, smoothly unless the user prefers reduced motion. */

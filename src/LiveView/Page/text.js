@@ -15,6 +15,13 @@ export const count = number => number.toLocaleString('en-US');
 
 export const plural = (number, one, many = `${one}s`) => `${count(number)} ${number === 1 ? one : many}`;
 
+/** A segment keeps its deleted and replaced rows until a compaction. */
+export function rowsOf({ rows, deleted }) {
+  if (rows === undefined) return 'an unknown number of rows';
+  if (deleted === undefined) return `${plural(rows, 'row')}, counting any deleted`;
+  return deleted > 0 ? `${plural(rows, 'row')}, ${count(deleted)} of them deleted` : plural(rows, 'row');
+}
+
 export function bytes(number) {
   const units = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
   let unit = 0;

@@ -1,7 +1,7 @@
 // The path of one entry or search: its stations in chronological order.
 
 import { format } from './position.js';
-import { bytes, clock, count, duration, element, plural } from './text.js';
+import { bytes, clock, count, duration, element, plural, rowsOf } from './text.js';
 
 const noteOf = {
   insert: entry => plural(entry.rows, 'row'),
@@ -27,14 +27,14 @@ export function wayOfEntry(entry, log, stations) {
   const facts = [
     ['log position', format(entry.position)], ['size', bytes(entry.bytes)], ['stamped', clock(entry.time)],
     shard && ['collection', shard.collection ?? shard.shard],
-    entry.segment && ['segment', `${entry.segment}${segment ? `, ${segment.state}, ${plural(segment.rows, 'row')}` : ''}`],
+    entry.segment && ['segment', `${entry.segment}${segment ? `, ${segment.state}, ${rowsOf(segment)}` : ''}`],
   ].filter(Boolean);
   return element('section', { className: 'way' },
     element('h3', {}, `${nameOf(entry)} `, element('small', {}, noteOf[entry.kind]?.(entry) ?? '')),
     listOfFacts(facts),
     Object.keys(times).length > 0
       ? timeline(times, stations.filter(station => station.way === 'row'))
-      : element('p', { className: 'soft' }, 'No timings were recorded: no viewer was connected when this entry was written.'));
+      : element('p', { className: 'soft' }, 'Its timings are unknown: they are recorded only for viewers, and lost at a restart.'));
 }
 
 /** The path of a search, and what it waited for. */
@@ -48,6 +48,7 @@ export function wayOfSearch(search, stations) {
 /** A sentence that names the shards on which the query node had to catch up before the search could run. */
 export function waitedFor(search) {
   const waited = search.shards.filter(shard => shard.waited);
+  if (waited.length === 0 && !hasAllShards(search)) return 'Whether it waited is unknown: not every shard reported to this process.';
   if (waited.length === 0) return 'It did not wait: the query node had already read every entry that the search needed.';
   const shards = waited.length === 1 ? `shard ${waited[0].shard}` : `${count(waited.length)} shards`;
   return `It waited ${timeWaited(search, waited)} until the query node had read ${shards} up to the timestamp of the search.`;
@@ -56,8 +57,12 @@ export function waitedFor(search) {
 /** A short form of waitedFor. */
 export function waitedBriefly(search) {
   const waited = search.shards.filter(shard => shard.waited);
-  return waited.length === 0 ? 'did not wait for the log' : `waited ${timeWaited(search, waited)} for the log`;
+  if (waited.length > 0) return `waited ${timeWaited(search, waited)} for the log`;
+  return hasAllShards(search) ? 'did not wait for the log' : 'may have waited for the log';
 }
+
+/** In a cluster, the query nodes run in other processes. */
+const hasAllShards = search => search.shards.length >= search.shard_count;
 
 function timeWaited({ stations }, shards) {
   // If the owner of a log is slow to confirm its tick, the proxy waits for the shards before it sends the search.

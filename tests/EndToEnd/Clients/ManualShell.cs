@@ -14,6 +14,12 @@ internal sealed class ManualShell : IAsyncDisposable
 
     public string Folder => _folder.Path;
 
+    /// <summary>The server that a block has started last.</summary>
+    public ServerProcess Server => _server ?? throw new InvalidOperationException("No block has started a server.");
+
+    /// <summary>0 = another free port at each start.</summary>
+    public int HttpPort { get; set; }
+
     /// <summary>Exported to every later block.</summary>
     public Dictionary<string, string> Variables { get; } = [];
 
@@ -61,7 +67,7 @@ internal sealed class ManualShell : IAsyncDisposable
             await killed.DisposeAsync();
         }
 
-        var script = $"cd \"$0\" && exec \"$@\" {arguments} --grpc-port 0 --http-port 0";
+        var script = $"cd \"$0\" && exec \"$@\" {arguments} --grpc-port 0 --http-port {HttpPort}";
         _server = await ServerProcess.StartAsync(["sh", "-c", script, Folder, ServerProcess.Runner, ServerProcess.Executable]);
     }
 

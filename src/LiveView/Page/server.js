@@ -1,0 +1,25 @@
+// Requests to the server, and the reason why one has failed.
+
+export const noAnswer = 'The server does not answer';
+
+/** The server has answered, with an error. */
+export class Rejection extends Error {
+  constructor(status, reason) {
+    super(reason);
+    this.status = status;
+  }
+}
+
+export async function request(path, options) {
+  // Relative to the origin, because fetch rejects a URL that contains the user and password.
+  const response = await fetch(new URL(path, location.origin + location.pathname), options);
+  if (!response.ok) throw new Rejection(response.status, (await response.text()).trim());
+  return response;
+}
+
+export function problemOf(error) {
+  if (!(error instanceof Rejection)) return noAnswer;
+  if (error.status === 401) return 'The server requires the login of an administrator; reload the page to log in';
+  // The body of an error from a reverse proxy may be a whole page.
+  return `The server answers with status ${error.status}: ${error.message.split('\n')[0].slice(0, 200)}`;
+}
