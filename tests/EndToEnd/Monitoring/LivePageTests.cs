@@ -10,7 +10,7 @@ namespace MiniMilvus.EndToEnd;
 public sealed class LivePageTests : IAsyncLifetime
 {
     private const string NoAnswer = "The server does not answer";
-    private const string Chips = "#segments .column:not(.compacted) li";
+    private const string Chips = "#segments li";
     private const int TimeoutMs = 120_000;
 
     private readonly DataFolder _folder = new();
@@ -47,7 +47,10 @@ public sealed class LivePageTests : IAsyncLifetime
     public async Task Page_agrees_with_the_API_through_the_tutorial_a_kill_and_a_reload()
     {
         await using var shell = new ManualShell();
-        var blocks = ManualShell.Blocks("docs/tutorial.md");
+
+        // A compaction could change the figures between the API's answer and the page's.
+        var blocks = ManualShell.Blocks("docs/tutorial.md")
+            .ConvertAll(block => block.Replace("minimilvus run", "minimilvus run --dataCoord.enableCompaction false"));
         var kill = blocks.FindIndex(block => block.StartsWith("kill -9", StringComparison.Ordinal));
         await shell.RunAsync(blocks[0]);
         shell.HttpPort = IPEndPoint.Parse(shell.Server.HttpAddress).Port;
