@@ -45,16 +45,20 @@ public sealed class EventHubTests
         var open = _pipeline.State;
         _pipeline.State = new([open.Logs[0] with { IsOwned = false }]);
         await using var watcher = await WatchAsync();
+        _pipeline.Insert(5);
+        await _pipeline.FrameAsync();
+        await watcher.NextAsync();
 
         _pipeline.Recent.AddRange([(FakePipeline.InsertOf(3, "x"), 100), (FakePipeline.InsertOf(4, "x"), 100)]);
         _pipeline.State = open;
-        _pipeline.Insert(5);
         await LookAgainAsync();
+        var (name, log) = (await watcher.NextAsync())!.Value[0];
+        Assert.Equal("log", name);
+        Assert.Equal(["0/3", "0/4"], PositionsOf(log));
 
         await using var later = new Watcher(_pipeline.Hub.Join()!);
         await _pipeline.FrameAsync();
         Assert.Equal(["0/3", "0/4", "0/5"], PositionsOf((await later.NextAsync())!.Value[0].Data.GetProperty("logs")[0]));
-        Assert.Equal(["0/3", "0/4", "0/5"], PositionsOf((await watcher.NextAsync())!.Value[0].Data).Order());
 
         static IEnumerable<string?> PositionsOf(JsonElement log) => Entries(log).Select(e => e.GetProperty("position").GetString());
     }

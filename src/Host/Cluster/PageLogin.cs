@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using MiniMilvus.Host.Security;
 
 namespace MiniMilvus.Host.Cluster;
 
@@ -24,7 +25,7 @@ internal sealed class PageLogin(Supervisor supervisor, TimeProvider time) : IDis
 
         context.Response.StatusCode = (int)status;
         context.Response.ContentType = "text/plain; charset=utf-8";
-        context.Response.Headers.WWWAuthenticate = "Basic realm=\"MiniMilvus\", charset=\"UTF-8\"";
+        context.Response.Headers.WWWAuthenticate = Login.ChallengeFor(context.Request);
         var reason = status == HttpStatusCode.Unauthorized ? "expected an administrator's login" : "no running node can check the login";
         await context.Response.WriteAsync(reason + "\n", context.RequestAborted);
     }

@@ -59,6 +59,10 @@ internal sealed class Login(RoleHost roles)
         }
     }
 
+    /// <summary>A browser answers a Basic challenge with a dialog, and hides the 401 from the script that has sent the request.</summary>
+    public static string ChallengeFor(HttpRequest request) =>
+        request.Headers.XRequestedWith.Count > 0 ? "Bearer" : "Basic realm=\"MiniMilvus\", charset=\"UTF-8\"";
+
     /// <summary>The event stream of the page stays open, so it is aborted as soon as a new request would be rejected.</summary>
     private async Task ServePageAsync(HttpContext context, RequestDelegate next, UserLogin login)
     {
@@ -88,7 +92,7 @@ internal sealed class Login(RoleHost roles)
 
         context.Response.StatusCode = httpStatus;
         context.Response.ContentType = "text/plain; charset=utf-8";
-        context.Response.Headers.WWWAuthenticate = "Basic realm=\"MiniMilvus\", charset=\"UTF-8\"";
+        context.Response.Headers.WWWAuthenticate = ChallengeFor(context.Request);
         return context.Response.WriteAsync(reason + "\n", context.RequestAborted);
     }
 }

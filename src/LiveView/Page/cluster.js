@@ -6,7 +6,7 @@ import { drawLinks } from './links.js';
 import { drawNodes, idleChannels, lagText, nameOf, stateLabel } from './nodes.js';
 import { drawFaults } from './faults.js';
 import { drawRecall } from './recall.js';
-import { problemOf, request } from './server.js';
+import { needsLogin, problemOf, request } from './server.js';
 import { duration, element, plural } from './text.js';
 
 const POLL_MS = 400;
@@ -69,10 +69,14 @@ async function control(node, verb, peer) {
 
 at('idle').addEventListener('toggle', () => draw(shown));
 
-for (;;) {
+let isLoggedIn = true;
+while (isLoggedIn) {
   if (!document.hidden) {
     const cluster = await request('cluster.json', { signal: AbortSignal.timeout(TIMEOUT_MS) }).then(response => response.json())
-      .catch(error => showStatus(problemOf(error), 'gone'));
+      .catch(error => {
+        showStatus(problemOf(error), 'gone');
+        isLoggedIn = !needsLogin(error);
+      });
     document.querySelector('main').classList.toggle('offline', !cluster);
     if (cluster) draw(cluster);
   }

@@ -1,6 +1,6 @@
 // Follows a stream of server-sent events. EventSource would hide the status of an error, and the comments of an idle server.
 
-import { noAnswer, problemOf, request } from './server.js';
+import { needsLogin, noAnswer, problemOf, request } from './server.js';
 
 const RETRY_MS = 1000;
 // An idle server sends a comment every two seconds.
@@ -9,21 +9,14 @@ const RECONNECT_MS = 30_000;
 
 /**
  * Calls `onEvents` with each batch of [name, data], which is empty for a comment, and `onProblem` with a sentence when the stream fails or
- * goes silent. Reconnects until `signal` aborts, or until a login is needed: each attempt would make the browser ask for it.
+ * goes silent. Reconnects until `signal` aborts or a login is needed.
  */
 export async function follow(url, signal, onEvents, onProblem) {
   while (!signal.aborted) {
-    let problem = noAnswer;
-    let needsLogin = false;
-    try {
-      await read(url, signal, onEvents, onProblem);
-    } catch (error) {
-      problem = problemOf(error);
-      needsLogin = error.status === 401;
-    }
+    const error = await read(url, signal, onEvents, onProblem).then(() => new Error('The stream has ended'), error => error);
     if (signal.aborted) return;
-    onProblem(problem);
-    if (needsLogin) return;
+    onProblem(problemOf(error));
+    if (needsLogin(error)) return;
     await new Promise(resolve => setTimeout(resolve, RETRY_MS));
   }
 }

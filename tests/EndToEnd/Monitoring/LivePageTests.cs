@@ -89,14 +89,13 @@ public sealed class LivePageTests : IAsyncLifetime
         await using var server = await ServerProcess.StartAsync(
             _folder.Data, "--common.security.authorizationEnabled", "true", "--common.security.defaultRootPassword", "Password1");
         _http.DefaultRequestHeaders.Authorization = new("Bearer", "root:Password1");
-        await _page.SetExtraHTTPHeadersAsync([KeyValuePair.Create("Authorization", "Bearer root:Password1")]);
         var viewers = new List<Stream>();
         for (var i = 0; i < 16; i++)
         {
             viewers.Add(await _http.GetStreamAsync($"http://{server.HttpAddress}/webui/events"));
         }
 
-        await _page.GotoAsync($"http://{server.HttpAddress}/webui/");
+        await _page.GotoAsync($"http://root:Password1@{server.HttpAddress}/webui/");
         await Expect(Status).ToHaveTextAsync(new Regex("status 503: .* 16 viewers"));
         viewers.ForEach(viewer => viewer.Dispose());
         await Expect(Status).ToHaveTextAsync("Live");
@@ -104,6 +103,11 @@ public sealed class LivePageTests : IAsyncLifetime
         server.Pause();
         await Expect(Status).ToHaveTextAsync(NoAnswer);
         server.Resume();
+        await Expect(Status).ToHaveTextAsync("Live");
+
+        await _page.GetByRole(AriaRole.Link, new() { Name = "Cluster" }).ClickAsync();
+        await Expect(Status).ToContainTextAsync("Leader");
+        await _page.GoBackAsync();
         await Expect(Status).ToHaveTextAsync("Live");
 
         await PostAsync(server, "users/update_password", new { userName = "root", password = "Password1", newPassword = "Password2" });
