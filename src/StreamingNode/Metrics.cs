@@ -22,6 +22,9 @@ internal sealed class Metrics : IDisposable
         _meter.CreateObservableCounter("milvus_streamingnode_wal_backlog_refused_appends",
             () => PerChannel(service, o => o.Throttle.Rejected),
             "appends", "Appends rejected in this term because of the backlog or memory pressure");
+        _meter.CreateObservableGauge("minimilvus_streamingnode_subscription_hold_used",
+            () => PerChannel(service, o => o.SubscriptionHoldUsed),
+            "", "Share of SubscriptionHoldBytes that the slowest named subscription uses; near 1 its position is truncated");
         _meter.CreateObservableGauge("milvus_streamingnode_wal_term", () => PerChannel(service, o => o.Assignment.Term.Value), "term",
             "The term in which a pchannel is owned");
     }

@@ -26,7 +26,7 @@ public sealed class SubscriptionHoldTests : IAsyncLifetime, IAsyncDisposable
             Schema = new() { Name = "c", Fields = [] }, CreatedAt = default, UpdatedAt = default,
         };
         var positions = ImmutableSortedDictionary<string, LogPosition>.Empty.Add(s_channel.Name, new(0, 5));
-        var subscription = new SubscriptionRecord(collection.Id, "s", positions, _time.GetUtcNow().AddHours(1));
+        var subscription = new SubscriptionRecord(collection.Id, "s", positions, _time.GetUtcNow().AddHours(1)) { Token = "t" };
         _catalog = CatalogSnapshot.Of(new MetaRange(
             [
                 new(CatalogKeys.Collection(collection.Id), CatalogCodec.Encode(collection), 1, 1, 1, 0),
@@ -57,6 +57,16 @@ public sealed class SubscriptionHoldTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(1500, _backlog.Bytes);
         Assert.Equal(6, await LimitAsync(holds, consumed: 16));
         Assert.Equal(20, await LimitAsync(holds, consumed: 30));
+    }
+
+    [Theory]
+    [InlineData(3, 0), InlineData(11, 0.6), InlineData(30, 1)]
+    public async Task Share_of_the_byte_limit_rises_before_the_position_is_truncated(long consumed, double share)
+    {
+        var holds = new SubscriptionHolds(s_channel, _log, 1000, _time);
+        await LimitAsync(holds, consumed: 3);
+        await LimitAsync(holds, consumed);
+        Assert.Equal(share, holds.ShareUsed(_catalog), precision: 3);
     }
 
     [Fact]

@@ -37,10 +37,10 @@ internal sealed class SubscriberRegistry : IDisposable
         (_meta, _catalog, _oracle, _options, _time) = (meta, catalog, oracle, options, time);
         _events = _meter.CreateCounter<long>("minimilvus_proxy_subscription_events", description: "events sent to subscribers");
         _meter.CreateObservableGauge("minimilvus_proxy_subscribers", () => Connected().Count, description: "open subscription streams");
-        _meter.CreateObservableGauge(
-            "minimilvus_proxy_subscriber_lag_seconds",
-            () => Connected().Min(s => s.Sent?.Tick) is { } oldest ? SubscriberLag.Age(oldest, time.GetUtcNow()).TotalSeconds : 0,
-            description: "age of the last event sent to the slowest subscriber");
+        _meter.CreateObservableGauge("minimilvus_proxy_subscriber_lag_seconds", () => LargestLag().TotalSeconds,
+            description: "age of the oldest acknowledged position of a named subscription, or of the last event sent to an unnamed one");
+        _meter.CreateObservableGauge("minimilvus_proxy_subscription_hold_used", LargestHoldUsed,
+            description: "largest share of SubscriptionHoldTime that a named subscription has used; at 1 its position has expired");
     }
 
     /// <summary>Takes one of the proxy's slots until the result is disposed.</summary>
@@ -100,6 +100,34 @@ internal sealed class SubscriberRegistry : IDisposable
     }
 
     public void Dispose() => _meter.Dispose();
+
+    /// <summary>Named subscriptions count whether or not a consumer is connected, so every proxy reports all of them.</summary>
+    private TimeSpan LargestLag()
+    {
+        var sent = Connected().Where(s => s.Subscription.Length == 0).Select(s => s.Sent?.Tick);
+        var oldest = Named().Select(s => (Timestamp?)s.Acknowledged).Concat(sent).Min();
+        return oldest is { } tick ? SubscriberLag.Age(tick, _time.GetUtcNow()) : TimeSpan.Zero;
+    }
+
+    /// <summary>Uses each record's own expiry, because the setting may have changed since its last acknowledgment.</summary>
+    private double LargestHoldUsed()
+    {
+        var now = _time.GetUtcNow();
+        return Named().Select(UsedBy).DefaultIfEmpty().Max();
+
+        double UsedBy(SubscriptionRecord named)
+        {
+            var lag = SubscriberLag.Age(named.Acknowledged, now);
+            return named.ExpiresAt <= now ? 1 : lag / (lag + (named.ExpiresAt - now));
+        }
+    }
+
+    /// <summary>The record of a dropped collection stays for a while, but has nothing left to deliver.</summary>
+    private IEnumerable<SubscriptionRecord> Named()
+    {
+        var catalog = _catalog.Current;
+        return catalog.Subscriptions.Values.Where(s => s.IsNamed && catalog.FindCollection(s.Collection) is not null);
+    }
 
     private List<Subscriber> Connected()
     {

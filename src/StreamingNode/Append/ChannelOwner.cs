@@ -61,6 +61,9 @@ internal sealed class ChannelOwner : IAsyncDisposable
 
     public BacklogThrottle Throttle => _throttle;
 
+    /// <summary>The result of <see cref="Checkpoint.SubscriptionHolds.ShareUsed"/> at the last truncation.</summary>
+    public double SubscriptionHoldUsed { get; set; }
+
     public RecoveryCheckpointer? Checkpointer { get; private set; }
 
     /// <summary>Completes when the owner stops. If it failed, the task holds the first error.</summary>

@@ -51,6 +51,7 @@ internal sealed class LogTruncation(
         }
 
         until = await holds.LimitAsync(snapshot, owner.Backlog, until, ct);
+        owner.SubscriptionHoldUsed = holds.ShareUsed(snapshot);
         var marks = await woodpecker.GetWatermarksAsync(channel.Name, ct);
         if (until > marks.TruncatedUntil)
         {

@@ -41,6 +41,24 @@ internal sealed class SubscriptionHolds(PChannel channel, IWoodpecker woodpecker
         return until;
     }
 
+    /// <summary>
+    /// The share of the size limit that the slowest named subscription uses. Unnamed subscribers do not count, because even one that keeps
+    /// up holds the log for its resume window.
+    /// </summary>
+    public double ShareUsed(CatalogSnapshot catalog)
+    {
+        var needed = catalog.Subscriptions.Values
+            .Where(s => s.IsNamed && catalog.Collections.ContainsKey(s.Collection) && s.Positions.ContainsKey(channel.Name))
+            .Select(s => s.Positions[channel.Name]).ToList();
+        if (_held is null || needed.Count == 0)
+        {
+            return 0;
+        }
+
+        var oldest = needed.Aggregate(LogPosition.Min);
+        return (double)_held.Steps().Where(step => step.End >= oldest).Sum(step => step.Bytes) / Math.Max(1, bytesMax);
+    }
+
     /// <summary>Reads the entries that the previous owner retained for subscribers, to compute their size. Called once per term.</summary>
     private async ValueTask<BacklogGauge> MeasureHeldBytesAsync(LogPosition neededFrom, LogPosition consumed, CancellationToken ct)
     {
