@@ -50,6 +50,8 @@ alerts:
   # The labels by which your Prometheus selects them.
   labels: {}
   searchLatencyMs: 1000
+  # Raise it if a consumer runs periodically, or acknowledges with a delay.
+  subscriptionLagSeconds: 300
   # More than the interval of backup.schedule. This alert needs kube-state-metrics, and fires without it.
   backupAgeHours: 36
   # A little below QueryNode:GrowingBytesMax, which is a fifth of a query node's memory limit by default, up to 2 GiB.

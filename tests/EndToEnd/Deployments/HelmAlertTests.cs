@@ -11,6 +11,7 @@ public sealed class HelmAlertTests : IDisposable
 {
     private const string Defaults = "alerts.enabled=true,backup.claimName=backups,alerts.workingSetBytes=3GiB";
     private const string Job = "job=\"test/db-nodes\"";
+    private const string Routing = "namespace=\"test\",release=\"db\"";
     private const string CronJob = "{namespace=\"test\",cronjob=\"db-backup\"}";
     private const string LastBackup = "kube_cronjob_status_last_successful_time" + CronJob;
     private const string Leader = "minimilvus_cluster_leader";
@@ -33,7 +34,8 @@ public sealed class HelmAlertTests : IDisposable
         "minimilvus_querynode_filter_scanned_rows{} 0+900000", "milvus_querynode_sq_req_count{} 0+10",
         "minimilvus_querynode_deleted_rows{} 0+1500", "minimilvus_querynode_growing_bytes{} 700000000",
         "minimilvus_woodpecker_gc_failed_logs{} 0", "woodpecker_compaction_damaged_segments{} 0", "woodpecker_compaction_stopped{} 0",
-        "dotnet_process_memory_working_set{} 3000000000",
+        "dotnet_process_memory_working_set{} 3000000000", "minimilvus_proxy_subscriber_lag_seconds{} 300",
+        "minimilvus_proxy_subscription_hold_used{} 0.5", "minimilvus_streamingnode_subscription_hold_used{} 0.5",
     ];
 
     /// <summary>The only alerts that fire after a change to the healthy series. The value _ removes a series.</summary>
@@ -63,6 +65,9 @@ public sealed class HelmAlertTests : IDisposable
         ("LastingFault", [Faults("failing_job", 1)]),
         ("DamagedFiles", [Faults("damaged_file", 1), "minimilvus_scrub_damaged{} _"]),
         ("DamagedFiles", ["minimilvus_scrub_damaged{} 1"]),
+        ("SubscriptionBehind", ["minimilvus_proxy_subscriber_lag_seconds{} 301"]),
+        ("SubscriptionExpiring", ["minimilvus_proxy_subscription_hold_used{} 0.51"]),
+        ("SubscriptionExpiring", ["minimilvus_streamingnode_subscription_hold_used{} 0.51"]),
         ("FailingRequests", [Requests("8", 11)]),
         ("SlowSearches", [Latency("1000", 98)]),
         ("LowRecall", ["minimilvus_querynode_recall{field=\"a\"} 0.89"]),
@@ -208,10 +213,11 @@ public sealed class HelmAlertTests : IDisposable
         Assert.True(code == 0, output);
     }
 
+    /// <summary>Each alert must also carry the labels by which it is routed.</summary>
     private Task<(int Code, string Output)> TryFiresAsync(string alerts, IEnumerable<string> series, int minutes) => EvaluateAsync(
-        series, minutes, """group by (alertname, role) (ALERTS{alertstate="firing"})""",
+        series, minutes, """group by (alertname, role, namespace, release) (ALERTS{alertstate="firing"})""",
         alerts.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(alert => alert.Split(':'))
-            .Select(alert => $"{{alertname=\"MiniMilvus{alert[0]}\"{(alert is [_, var role] ? $",role=\"{role}\"" : "")}}}"));
+            .Select(alert => $"{{{Routing},alertname=\"MiniMilvus{alert[0]}\"{(alert is [_, var role] ? $",role=\"{role}\"" : "")}}}"));
 
     private async Task<(int Code, string Output)> EvaluateAsync(
         IEnumerable<string> series, int minutes, string expr, IEnumerable<string> expected)
