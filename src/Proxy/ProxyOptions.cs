@@ -28,6 +28,10 @@ public sealed record ProxyOptions
     [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan ReadTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>A search or query that takes this long is logged.</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
+    public TimeSpan SlowReadTime { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>How long a read waits for another query node when none of a shard's answers.</summary>
     internal TimeSpan ReplicaWait { get; init; } = TimeSpan.FromSeconds(5);
 

@@ -46,7 +46,7 @@ internal static class ProxyServices
         var changes = new AccessChanges(catalog, given.Access, coordinator);
         var counter = new RowCounter(catalog, timestamps, retriever);
         return new ProxyHandlers(
-            new RpcGuard(given.Catalog, time, metrics, given.Loggers.CreateLogger<MilvusGrpcService>()),
+            new RpcGuard(given.Catalog, time, metrics, given.Stations, given.Loggers.CreateLogger<MilvusGrpcService>()),
             catalogGuard,
             new DatabaseRestrictions(given.Catalog),
             idempotency,

@@ -147,6 +147,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         using var view = await OpenViewAsync(record, shards, request, [request.VectorField], isUse: true, ct);
         using var segments = ColdRead.Over(view, record, [request.VectorField], request.OutputFields, isUse: true, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
+        using var searching = ReadProfile.Enter(ReadPhase.Searching);
         var result = await new SearchJobs(request, record, view, segments, _parts.Pages, _reads).RunAsync(ct);
         if (request.CountsTerms)
         {
@@ -187,6 +188,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         using var segments = ColdRead.Over(view, record, sorted, request.OutputFields, isUse, _parts, _reads);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
+        using var searching = ReadProfile.Enter(ReadPhase.Searching);
         return await (request.Addresses.IsEmpty
             ? new SegmentRetriever(request, view, segments, _reads).RunAsync(ct)
             : AddressedRows.ReadAsync(request, view, segments, _reads, ct));
@@ -333,6 +335,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             if (isUse && !view.Cold.IsEmpty && _parts.Eviction.RequestLoads(ColdRead.FindCopied(view, searched), began))
             {
                 view.Dispose();
+                using var loading = ReadProfile.Enter(ReadPhase.Loading);
                 await residencyChanged.TryWaitAsync(began + _options.LoadWait - _parts.Eviction.Now, _time, ct);
                 continue;
             }
@@ -394,6 +397,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
         if (_assignments.Reconciled is { } reconciled && !ReferenceEquals(reconciled.FindCollection(collection), record))
         {
+            using var loading = ReadProfile.Enter(ReadPhase.Loading);
             await _assignments.WaitUntilReconciledAsync(ct);
         }
 

@@ -133,6 +133,24 @@ public sealed class EmbeddedMilvusTests : IDisposable
     }
 
     [Fact]
+    public async Task Slow_read_reaches_the_applications_logger()
+    {
+        var logs = new CategoryRecorder();
+        using var loggers = LoggerFactory.Create(l => l.AddProvider(logs));
+        var options = new EmbeddedMilvusOptions
+        {
+            LoggerFactory = loggers,
+            Settings = [.. s_options.Settings, new("Proxy:SlowReadTime", "00:00:00")],
+        };
+        await using var db = await EmbeddedMilvus.OpenAsync(_folder.Path, options);
+        await CreateAsync(db.Client);
+        Assert.DoesNotContain("MiniMilvus.SlowReads", logs.Categories);
+
+        await SearchAsync(db.Client);
+        Assert.Contains("MiniMilvus.SlowReads", logs.Categories);
+    }
+
+    [Fact]
     public async Task Settings_take_effect()
     {
         var options = new EmbeddedMilvusOptions { Settings = [new("Coordinator", null), new("Coordinator:PChannels", "3")] };

@@ -8,11 +8,13 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Transport;
 using Wire = MiniMilvus.Contracts.Internal.Query;
 
@@ -34,7 +36,7 @@ public sealed class RemoteFilterTests
     [Fact]
     public async Task Node_of_this_release_gets_the_tree()
     {
-        await ReadAsync(new QueryNodeGrpcService(_node, null!, null!, null!), ReadFilter.Of(FilterExpression.Parse(Filter, s_schema)));
+        await ReadAsync(Service(), ReadFilter.Of(FilterExpression.Parse(Filter, s_schema)));
         Assert.Equal([$"tree: {Filter}", $"tree: {Filter}"], _node.Received);
     }
 
@@ -49,7 +51,7 @@ public sealed class RemoteFilterTests
     [InlineData(Filter), InlineData("")]
     public async Task Text_of_an_older_proxy_reaches_the_node(string text)
     {
-        await ReadAsync(new QueryNodeGrpcService(_node, null!, null!, null!), new ReadFilter(text));
+        await ReadAsync(Service(), new ReadFilter(text));
         Assert.Equal([$"text: {text}", $"text: {text}"], _node.Received);
     }
 
@@ -58,10 +60,13 @@ public sealed class RemoteFilterTests
     {
         var unknown = ReadFilter.Of(new IsNullFilter(new FieldOperand(s_schema.PrimaryKey with { Id = new(101) })));
         var error = await Assert.ThrowsAsync<MiniMilvusException>(
-            () => ReadAsync(new QueryNodeGrpcService(_node, null!, null!, null!), unknown));
+            () => ReadAsync(Service(), unknown));
         Assert.Equal(ErrorKind.Invalid, error.Kind);
         Assert.Empty(_node.Received);
     }
+
+    private QueryNodeGrpcService Service() =>
+        new(_node, null!, new CatalogView(null!, TimeProvider.System), null!, NoStations.Instance, TimeProvider.System);
 
     private static async Task ReadAsync<T>(T service, ReadFilter filter)
         where T : class

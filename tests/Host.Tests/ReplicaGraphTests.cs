@@ -44,7 +44,7 @@ public sealed class ReplicaGraphTests
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.ConfigureKestrel(k => k.Listen(IPAddress.Loopback, 0, l => l.Protocols = HttpProtocols.Http2));
         builder.Services.AddGrpc();
-        builder.Services.AddSingleton(_ => new QueryNodeGrpcService(null!, new OneGraph(), catalog, null!));
+        builder.Services.AddSingleton(_ => new QueryNodeGrpcService(null!, new OneGraph(), catalog, null!, null!, null!));
         await using var node = builder.Build();
         if (isKnown)
         {

@@ -7,4 +7,9 @@ public interface IStationSink
 
     /// <summary>Takes the event and returns at once: the caller may be the only writer of a log.</summary>
     void Emit(in StationEvent value);
+
+    /// <summary>Called at the end of every read, on its own call and whatever <see cref="IsEnabled"/> says.</summary>
+    void Finish(in FinishedRead read)
+    {
+    }
 }

@@ -19,4 +19,10 @@ internal sealed class BothSinks(IStationSink one, IStationSink other) : IStation
             other.Emit(value);
         }
     }
+
+    public void Finish(in FinishedRead read)
+    {
+        one.Finish(read);
+        other.Finish(read);
+    }
 }

@@ -101,7 +101,7 @@ internal sealed class RoleHost(
         services.AddSingleton(_ =>
         {
             var (role, node) = (Started(QueryNode).Role, Started(Node));
-            return new QueryNodeGrpcService(role, role, node.Catalog, node.Data.Objects);
+            return new QueryNodeGrpcService(role, role, node.Catalog, node.Data.Objects, node.Process.Stations, platform.Time);
         });
         services.AddSingleton(_ =>
         {
@@ -123,6 +123,7 @@ internal sealed class RoleHost(
         }
 
         var owned = new OwnedResources();
+        var slowReads = new SlowReadLog(options.Proxy.SlowReadTime, logs.CreateLogger("MiniMilvus.SlowReads"), platform.Time);
         var process = _process = new ProcessContext
         {
             Options = options,
@@ -130,7 +131,8 @@ internal sealed class RoleHost(
             Owned = owned,
             Hooks = Hooks,
             Memory = memory,
-            Stations = new[] { Events, traces, Hooks.Stations }.OfType<IStationSink>().Aggregate((all, one) => new BothSinks(all, one)),
+            Stations = new[] { Events, traces, slowReads, Hooks.Stations }.OfType<IStationSink>()
+                .Aggregate((all, one) => new BothSinks(all, one)),
             Logs = logs,
             Connections = _connections,
             Tls = tls,

@@ -81,17 +81,19 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
         RunWrite(context, request.DbName, request, _handlers.Deleting.DeleteAsync);
 
     public override Task<SearchResults> Search(SearchRequest request, ServerCallContext context) =>
-        Run(context, ct => _handlers.Catalog.ReadAsync(Database(context, request.DbName), request.CollectionName,
+        RunRead(context, request.DbName, request.CollectionName, ct => _handlers.Catalog.ReadAsync(
+            Database(context, request.DbName), request.CollectionName,
             db => _handlers.Searching.SearchAsync(
                 db, request, Caller(context), context.RequestHeaders.GetValue("user-agent") ?? "", ReadableSinceOf(context), ct),
             ct), FailedSearch);
 
     public override Task<SearchResults> HybridSearch(HybridSearchRequest request, ServerCallContext context) =>
-        Run(context, ct => _handlers.Catalog.ReadAsync(Database(context, request.DbName), request.CollectionName,
+        RunRead(context, request.DbName, request.CollectionName, ct => _handlers.Catalog.ReadAsync(
+            Database(context, request.DbName), request.CollectionName,
             db => _handlers.HybridSearching.SearchAsync(db, request, ReadableSinceOf(context), ct), ct), FailedSearch);
 
     public override Task<QueryResults> Query(QueryRequest request, ServerCallContext context) =>
-        Run(context, ct => _handlers.Querying.QueryAsync(
+        RunRead(context, request.DbName, request.CollectionName, ct => _handlers.Querying.QueryAsync(
             Database(context, request.DbName), request, RpcGuard.Headers(context).GetValue("user-agent") ?? "",
             ReadableSinceOf(context), ct),
             status => new QueryResults { Status = status });
@@ -163,6 +165,12 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
         ServerCallContext context, Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed,
         [CallerMemberName] string rpc = "")
         where TResponse : IMessage => _handlers.Guard.RunAsync(rpc, context, work, failed);
+
+    private Task<TResponse> RunRead<TResponse>(
+        ServerCallContext context, string inMessage, string collection, Func<CancellationToken, ValueTask<TResponse>> work,
+        Func<WireStatus, TResponse> failed, [CallerMemberName] string rpc = "")
+        where TResponse : IMessage =>
+        _handlers.Guard.RunAsync(rpc, context, work, failed, (RpcGuard.Database(context, inMessage), collection));
 
     private Task<TResponse> RunChange<TResponse>(
         ServerCallContext context, Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed,

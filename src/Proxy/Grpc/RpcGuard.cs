@@ -2,6 +2,8 @@ using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Reading;
@@ -14,18 +16,23 @@ namespace MiniMilvus.Proxy.Grpc;
 /// What every RPC has in common: the database, the caller's deadline, one log line and one measurement, and errors as Milvus gives them:
 /// gRPC OK with a Status. Never gRPC INTERNAL: clients retry that for minutes.
 /// </summary>
-internal sealed class RpcGuard(CatalogView catalog, TimeProvider time, ProxyMetrics metrics, ILogger<MilvusGrpcService> logger)
+internal sealed class RpcGuard(
+    CatalogView catalog, TimeProvider time, ProxyMetrics metrics, IStationSink stations, ILogger<MilvusGrpcService> logger)
 {
     private const string DatabaseHeader = "dbname";
 
     /// <param name="work">Answers with its status set.</param>
     /// <param name="failed">The answer that carries only a status.</param>
+    /// <param name="read">The target of a search or query, which is profiled.</param>
     public async Task<TResponse> RunAsync<TResponse>(
-        string rpc, ServerCallContext context, Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed)
+        string rpc, ServerCallContext context, Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed,
+        (string Database, string Collection)? read = null)
         where TResponse : IMessage
     {
         var start = time.GetTimestamp();
         var ct = context.CancellationToken;
+        var profile = read is null ? null : ReadProfile.Begin(time);
+        Exception? error = null;
         CallerDeadline.Set(context.Deadline);
         try
         {
@@ -42,6 +49,7 @@ internal sealed class RpcGuard(CatalogView catalog, TimeProvider time, ProxyMetr
         }
         catch (MiniMilvusException e) when (e.Kind is not ErrorKind.Internal)
         {
+            error = e;
             var status = StatusMapper.Of(e);
             Finish(rpc, start, status.Code);
             Log.Refused(logger, rpc, time.GetElapsedTime(start).TotalMilliseconds, status.Code, e.Message);
@@ -55,9 +63,18 @@ internal sealed class RpcGuard(CatalogView catalog, TimeProvider time, ProxyMetr
         }
         catch (Exception e) when (e is not RpcException)
         {
+            error = e;
             Finish(rpc, start, StatusMapper.UnexpectedCode);
             Log.Unexpected(logger, rpc, time.GetElapsedTime(start).TotalMilliseconds, e);
             return failed(e is MiniMilvusException known ? StatusMapper.Of(known) : StatusMapper.Unexpected(rpc, e));
+        }
+        finally
+        {
+            if (read is { } target)
+            {
+                var collection = catalog.Current.FindCollection(target.Database, target.Collection);
+                stations.Finish(new FinishedRead(rpc, collection, FinishedRead.OutcomeOf(error, ct), profile!.Measure()));
+            }
         }
     }
 

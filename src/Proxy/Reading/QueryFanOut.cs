@@ -106,6 +106,7 @@ internal sealed class QueryFanOut(
             return ReadCut.None;
         }
 
+        using var waiting = ReadProfile.Enter(ReadPhase.Log);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var asking = Task.WhenAll(logs.ConvertAll(log => GetConfirmedTickAsync(log, fresh, stop.Token)));
         var reaching = Task.CompletedTask;
@@ -169,6 +170,7 @@ internal sealed class QueryFanOut(
             return;
         }
 
+        using var waiting = ReadProfile.Enter(ReadPhase.Log);
         using var timeout = new CancellationTokenSource(s_signalDelay, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try

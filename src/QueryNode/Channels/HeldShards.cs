@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Query;
 
 namespace MiniMilvus.QueryNode.Channels;
 
@@ -42,6 +43,7 @@ internal sealed class HeldShards(ShardRunners runners, TimeSpan loadWait, TimePr
 
     private async ValueTask<LoadedShard> WaitUntilReadyAsync(CollectionRecord record, VChannel channel, long began, CancellationToken ct)
     {
+        using var loading = ReadProfile.Enter(ReadPhase.Loading);
         while (true)
         {
             var runner = Hold(channel);

@@ -2,6 +2,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Loading;
@@ -86,6 +87,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
     /// <summary>Runs a step that reads a cold index. If the file is damaged, it reports that and returns false.</summary>
     public async Task<bool> TryReadIndexAsync(StoredSegment stored, SegmentIndexRecord file, Func<Task> step)
     {
+        using var loading = ReadProfile.Enter(ReadPhase.Loading);
         try
         {
             return await store.ReadOrRefetchAsync(stored.Record, RunAsync);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
@@ -80,6 +81,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     /// </summary>
     public async Task<T> ReadAsync<T>(StoredSegment stored, Func<Task<T>> read)
     {
+        using var loading = ReadProfile.Enter(ReadPhase.Loading);
         try
         {
             return await ReadOrRefetchAsync(stored.Record, read);

@@ -115,6 +115,7 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
             return;
         }
 
+        using var filtering = ReadProfile.Enter(ReadPhase.Filtering);
         var (began, stepDone) = (time.GetTimestamp(), _stepDone.Next);
         while (view.Segments.Any(MustWaitFor) && await stepDone.TryWaitAsync(s_indexWaitMax - time.GetElapsedTime(began), time, ct))
         {

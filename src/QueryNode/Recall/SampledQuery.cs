@@ -35,6 +35,7 @@ internal sealed class SampledQuery : IDisposable
         var hits = Enumerable.Range(result.Counts.Take(query).Sum(), result.Counts[query]);
         _returned = [.. hits.Select(hit => RowBatch.KeyOf(result.Keys, hit))];
         _view = view.Over(view.Segments);
+        _view.Profile = null; // The exact scan is not a part of the read.
     }
 
     /// <summary>

@@ -20,6 +20,8 @@ internal sealed class HitCollector(SearchRequest request, FieldSchema searched, 
     /// <summary>If set, only the rows of these keys are searched.</summary>
     public ImmutableArray<PrimaryKey>? Keys { get; init; }
 
+    public ReadProfile? Profile { get; set; }
+
     public SearchCost Cost { get; private set; }
 
     /// <summary>The hits of a query, best first, once all parts have finished.</summary>
@@ -51,6 +53,7 @@ internal sealed class HitCollector(SearchRequest request, FieldSchema searched, 
 
     public void Add(SearchCost cost)
     {
+        Profile?.AddSearchedRows(cost.DistancesComputed);
         lock (_gate)
         {
             Cost += cost;

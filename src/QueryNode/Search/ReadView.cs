@@ -26,6 +26,7 @@ internal sealed class ReadView : ISegmentSource
 
     private readonly ReferenceCount _references;
     private readonly CompiledFilter? _filter;
+    private Action<long>? _countScanned;
     private bool _isDisposed;
 
     private ReadView(ImmutableArray<Segment> acquired, Timestamp at, Timestamp expired, Timestamp horizon, CollectionSchema schema,
@@ -81,6 +82,9 @@ internal sealed class ReadView : ISegmentSource
 
     public CollectionSchema Schema { get; }
 
+    /// <summary>Of the read that opened the view, for its jobs.</summary>
+    public ReadProfile? Profile { get; set; }
+
     public CompiledFilter? CompiledFilter => _filter;
 
     public FilterExpression? Filter => _filter?.Expression;
@@ -134,6 +138,7 @@ internal sealed class ReadView : ISegmentSource
         {
             IsCatalogStale = gone.IsCatalogStale, Earliest = earliest, CutSegments = cutSegments,
             Cold = cold.Count == 0 ? [] : [.. cold.Where(p => !gone.Has(p.Stored.Partition) && earliest < p.Stored.EmptyFrom)],
+            Profile = ReadProfile.Current,
         };
     }
 
@@ -144,7 +149,7 @@ internal sealed class ReadView : ISegmentSource
     public ReadView Over(ImmutableArray<Segment> held) => Over(held, _filter);
 
     public ReadView Over(ImmutableArray<Segment> held, CompiledFilter? filter) => held.All(s => s.TryAcquire())
-        ? new ReadView(held, At, Expired, Horizon, Schema, filter) { Earliest = Earliest, CutSegments = CutSegments }
+        ? new ReadView(held, At, Expired, Horizon, Schema, filter) { Earliest = Earliest, CutSegments = CutSegments, Profile = Profile }
         : throw new InvalidOperationException("cannot create a view of a segment that has been freed");
 
     public Timestamp TimestampOf(SegmentId segment) => CutSegments?.GetValueOrDefault(segment, At) ?? At;
@@ -204,8 +209,8 @@ internal sealed class ReadView : ISegmentSource
         FindRows(_filter?.Predicate, searched, keys, wanted, ct);
 
     /// <summary>The visible rows of a segment, for a read that applies <see cref="KeyBounds"/> itself.</summary>
-    public VisibleRows FindRowsForKeyOrder(Segment segment, long wanted, CancellationToken ct) => VisibleRows.At(
-        segment, TimestampOf(segment.Id), _filter?.Predicate, Expired, among: null, wanted, _filter?.OnScanned, isInKeyOrder: true, ct);
+    public VisibleRows FindRowsForKeyOrder(Segment segment, long wanted, CancellationToken ct) =>
+        Select(segment, _filter?.Predicate, among: null, wanted, isInKeyOrder: true, ct);
 
     /// <summary>The visible rows that have a vector in the field, regardless of the filter.</summary>
     public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) =>
@@ -232,8 +237,7 @@ internal sealed class ReadView : ISegmentSource
             return among;
         }
 
-        var visible = VisibleRows.At(
-            segment, TimestampOf(segment.Id), _filter?.Predicate, Expired, among, wanted: null, _filter?.OnScanned, ct: ct);
+        var visible = Select(segment, _filter?.Predicate, among, wanted: null, isInKeyOrder: false, ct);
         return among.FindAll(visible.Contains);
     }
 
@@ -252,7 +256,7 @@ internal sealed class ReadView : ISegmentSource
         foreach (var segment in Segments)
         {
             var keyRows = keys is { } some ? RowsOf(segment, some, ct) : null;
-            var visible = VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, keyRows, wanted, _filter?.OnScanned, ct: ct);
+            var visible = Select(segment, predicate, keyRows, wanted, isInKeyOrder: false, ct);
             if (visible.Rows > 0)
             {
                 found.Add(searched is { IsNullable: true } ? visible.With(searched.Id) : visible);
@@ -260,6 +264,25 @@ internal sealed class ReadView : ISegmentSource
         }
 
         return found.DrainToImmutable();
+    }
+
+    private VisibleRows Select(
+        Segment segment, ColumnPredicate? predicate, List<int>? among, long? wanted, bool isInKeyOrder, CancellationToken ct)
+    {
+        if (predicate is null)
+        {
+            return VisibleRows.At(segment, TimestampOf(segment.Id), filter: null, Expired, among, ct: ct);
+        }
+
+        using var filtering = new ReadProfile.Scope(Profile, ReadPhase.Filtering);
+        _countScanned ??= CountScanned;
+        return VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, among, wanted, _countScanned, isInKeyOrder, ct);
+    }
+
+    private void CountScanned(long rows)
+    {
+        _filter?.OnScanned?.Invoke(rows);
+        Profile?.AddFilteredRows(rows);
     }
 
     // Retries if a segment is freed before it can be acquired. The next snapshot no longer contains that segment.

@@ -42,6 +42,7 @@ internal sealed class SafeTimeWaiter(
     private async ValueTask WaitAsync(ImmutableArray<LoadedShard> shards, ReadPoint point, CancellationToken ct)
     {
         var started = time.GetTimestamp();
+        using var waiting = ReadProfile.Enter(ReadPhase.Log);
         using var timeout = new CancellationTokenSource(options.GuaranteeTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         foreach (var shard in shards)
@@ -51,11 +52,11 @@ internal sealed class SafeTimeWaiter(
             {
                 await shard.SafeTime.WaitAsync(needed, either.Token);
             }
-            catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+            catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
             {
                 throw MiniMilvusException.Unavailable(
                     $"{shard.Channel}: expected tSafe to reach the guarantee {needed} within {options.GuaranteeTimeout}, "
-                    + $"found {shard.SafeTime.Value}");
+                    + $"found {shard.SafeTime.Value}", e);
             }
 
             if (stations.IsEnabled)

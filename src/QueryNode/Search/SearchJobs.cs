@@ -110,6 +110,7 @@ internal sealed class SearchJobs(
     private async Task<HitCollector> CollectAsync(SearchRequest search, ImmutableArray<PrimaryKey>? keys, CancellationToken ct)
     {
         var hits = NewCollector(search, keys);
+        hits.Profile = view.Profile; // The other collectors only sum the costs of these.
         await segments.SearchAsync(hits, (part, token) => SearchAsync(part, hits, keys, token), ct);
         return hits;
     }

@@ -108,9 +108,9 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
     {
         var cursors = new PriorityQueue<KeyCursor, EncodedKey>(OpenCursors(part, ct).Where(c => c.MoveNext()).Select(c => (c, c.Key)));
         var (found, keys, last) = (new List<FoundRow>(), 0L, default(EncodedKey));
-        while (cursors.TryPeek(out var cursor, out var key))
+        var visited = 0L;
+        for (; !ct.IsCancellationRequested && cursors.TryPeek(out var cursor, out var key); visited++)
         {
-            ct.ThrowIfCancellationRequested();
             var isNewKey = keys == 0 || key.CompareTo(last) != 0;
             if (isNewKey && keys == _keyLimit)
             {
@@ -134,6 +134,8 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
             _ = cursor.MoveNext() ? cursors.DequeueEnqueue(cursor, cursor.Key) : cursors.Dequeue();
         }
 
+        part.Profile?.AddSearchedRows(visited);
+        ct.ThrowIfCancellationRequested();
         return found;
     }
 

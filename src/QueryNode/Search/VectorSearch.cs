@@ -75,8 +75,17 @@ internal sealed class VectorSearch(
         {
             var (slice, first, count) = PartOf(part);
             var stats = default(SearchStats);
-            var heaps = NeedsEveryDistance ? null : FindNearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
-            Collect(heaps, slice, first, count, ref stats);
+            try
+            {
+                var heaps = NeedsEveryDistance ? null : FindNearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
+                Collect(heaps, slice, first, count, ref stats);
+            }
+            catch (OperationCanceledException)
+            {
+                hits.Add(new SearchCost { DistancesComputed = stats.DistanceComputations }); // How far a read got before its timeout.
+                throw;
+            }
+
             return options.SliceFloats; // Each work item counts as a full time slice.
         })
         {

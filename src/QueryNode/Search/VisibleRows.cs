@@ -68,9 +68,17 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
 
         allowed = allowed?.Clone() ?? new BitSet(rows, true); // The delete mask shares its bitmap.
         var plan = new SegmentFilter(segment, seed: at.Value ^ ((ulong)segment.Id.Value << 32), ct);
-        var recheck = isInKeyOrder ? plan.ApplyInKeyOrder(filter.KeyBounds, allowed, wanted ?? rows) : plan.Apply(filter, allowed, wanted);
-        onScanned?.Invoke(plan.RowsScanned);
-        return new VisibleRows(segment, rows, allowed) { Recheck = recheck };
+        try
+        {
+            var recheck = isInKeyOrder
+                ? plan.ApplyInKeyOrder(filter.KeyBounds, allowed, wanted ?? rows)
+                : plan.Apply(filter, allowed, wanted);
+            return new VisibleRows(segment, rows, allowed) { Recheck = recheck };
+        }
+        finally
+        {
+            onScanned?.Invoke(plan.RowsScanned); // A read that times out reports how far it got.
+        }
     }
 
     /// <summary>Excludes the rows in which the given vector field is null.</summary>

@@ -3,6 +3,8 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Query;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
@@ -11,16 +13,21 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Transport;
 
 /// <summary>Serves a query node to proxies in other processes, and its graphs to data nodes.</summary>
-internal sealed class QueryNodeGrpcService(IQueryNode node, IGrowingGraphs graphs, CatalogView catalog, IObjectStore objects)
+internal sealed class QueryNodeGrpcService(
+    IQueryNode node, IGrowingGraphs graphs, CatalogView catalog, IObjectStore objects, IStationSink stations, TimeProvider time)
     : QueryNodeService.QueryNodeServiceBase
 {
-    public override Task<SearchResponse> Search(Contracts.Internal.Query.SearchRequest request, ServerCallContext context) =>
-        RpcErrors.ServeAsync(async () =>
-            QueryWire.ToWire(await node.SearchAsync(QueryWire.FromWire(request), context.CancellationToken)));
+    /// <summary>A proxy routinely cancels shorter waits for the log, when it no longer needs them.</summary>
+    private static readonly TimeSpan s_reportedWaitMin = TimeSpan.FromMilliseconds(100);
+
+    public override Task<SearchResponse> Search(Contracts.Internal.Query.SearchRequest request, ServerCallContext context) => ReadAsync(
+        "Shard search", request.Collection, async ct => QueryWire.ToWire(await node.SearchAsync(QueryWire.FromWire(request), ct)),
+        static (response, times) => response.Times = times, TimeSpan.Zero, context.CancellationToken);
 
     public override Task<RetrieveResponse> Retrieve(Contracts.Internal.Query.RetrieveRequest request, ServerCallContext context) =>
-        RpcErrors.ServeAsync(async () =>
-            QueryWire.ToWire(await node.RetrieveAsync(QueryWire.FromWire(request), context.CancellationToken)));
+        ReadAsync(
+            "Shard query", request.Collection, async ct => QueryWire.ToWire(await node.RetrieveAsync(QueryWire.FromWire(request), ct)),
+            static (response, times) => response.Times = times, TimeSpan.Zero, context.CancellationToken);
 
     public override Task<SearchResponse> SearchWhere(Contracts.Internal.Query.SearchRequest request, ServerCallContext context) =>
         Search(request, context);
@@ -28,12 +35,12 @@ internal sealed class QueryNodeGrpcService(IQueryNode node, IGrowingGraphs graph
     public override Task<RetrieveResponse> RetrieveWhere(Contracts.Internal.Query.RetrieveRequest request, ServerCallContext context) =>
         Retrieve(request, context);
 
-    public override Task<ReachResponse> Reach(ReachRequest request, ServerCallContext context) => RpcErrors.ServeAsync(async () =>
-        new ReachResponse
+    public override Task<ReachResponse> Reach(ReachRequest request, ServerCallContext context) => ReadAsync(
+        "Shard wait", request.Collection, async ct => new ReachResponse
         {
             Reached = (await node.ReachAsync(new CollectionId(request.Collection), [.. request.Channels.Select(c => new VChannel(c))],
-                new Timestamp(request.Guarantee), context.CancellationToken)).Value,
-        });
+                new Timestamp(request.Guarantee), ct)).Value,
+        }, static (response, times) => response.Times = times, s_reportedWaitMin, context.CancellationToken);
 
     public override Task<GetLoadStatusResponse> GetLoadStatus(GetLoadStatusRequest request, ServerCallContext context) =>
         RpcErrors.ServeAsync(async () =>
@@ -58,4 +65,40 @@ internal sealed class QueryNodeGrpcService(IQueryNode node, IGrowingGraphs graph
                     }
                     : new ExportGraphResponse();
         });
+
+    /// <summary>Profiles this node's part of a read. It is also reported here, because a cancelled call carries no reply.</summary>
+    private async Task<T> ReadAsync<T>(string operation, long collection, Func<CancellationToken, ValueTask<T>> read,
+        Action<T, Contracts.Internal.Query.ReadTimes> setTimes, TimeSpan reportedMin, CancellationToken ct)
+    {
+        var profile = ReadProfile.Begin(time);
+        try
+        {
+            var response = await read(ct);
+            setTimes(response, ReadTimesWire.ToWire(Finish(error: null)));
+            return response;
+        }
+        catch (MiniMilvusException e)
+        {
+            var failure = RpcErrors.ToRpc(e);
+            ReadTimesWire.AddTo(failure.Trailers, Finish(e));
+            throw failure;
+        }
+        catch (OperationCanceledException e)
+        {
+            Finish(e);
+            throw;
+        }
+
+        Core.Query.ReadTimes Finish(Exception? error)
+        {
+            var times = profile.Measure();
+            if (times.Total >= reportedMin)
+            {
+                var record = catalog.Current.FindCollection(new CollectionId(collection));
+                stations.Finish(new FinishedRead(operation, record, FinishedRead.OutcomeOf(error, ct), times));
+            }
+
+            return times;
+        }
+    }
 }

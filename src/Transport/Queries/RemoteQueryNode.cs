@@ -42,7 +42,7 @@ internal sealed class RemoteQueryNode(CallInvoker invoker) : IQueryNode, IGrowin
     {
         var request = new ReachRequest { Collection = collection.Value, Guarantee = guarantee.Value };
         request.Channels.AddRange(channels.Select(c => c.Name));
-        return new Timestamp((await RpcErrors.CallAsync(_client.ReachAsync(request, cancellationToken: ct), ct)).Reached);
+        return new Timestamp((await CallAsync(_client.ReachAsync(request, cancellationToken: ct), ct)).Reached);
     }
 
     public async ValueTask<LoadStatus> GetLoadStatusAsync(CollectionId collection, CancellationToken ct) =>
@@ -57,6 +57,35 @@ internal sealed class RemoteQueryNode(CallInvoker invoker) : IQueryNode, IGrowin
         var request = new ExportGraphRequest { Collection = segment.Collection.Value, Segment = segment.Id.Value, Index = index.Id };
         var found = await RpcErrors.CallAsync(_client.ExportGraphAsync(request, cancellationToken: ct), ct);
         return found.Rows == 0 ? null : new GrowingGraph(found.Rows, found.Checksum, found.Links.Memory);
+    }
+
+    /// <summary>Awaits a part of a read, and adds the node's figures to the read's profile.</summary>
+    private static async ValueTask<T> CallAsync<T>(AsyncUnaryCall<T> call, CancellationToken ct)
+    {
+        var profile = ReadProfile.Current;
+        var began = profile?.BeginCall() ?? 0;
+        Contracts.Internal.Query.ReadTimes? times = null;
+        try
+        {
+            var response = await RpcErrors.CallAsync(call, ct);
+            times = response switch
+            {
+                SearchResponse search => search.Times,
+                RetrieveResponse retrieve => retrieve.Times,
+                ReachResponse reach => reach.Times,
+                _ => null,
+            };
+            return response;
+        }
+        catch (MiniMilvusException e) when (e.InnerException is RpcException failure)
+        {
+            times = ReadTimesWire.FindIn(failure.Trailers);
+            throw;
+        }
+        finally
+        {
+            profile?.EndCall(began, ReadTimesWire.FromWire(times));
+        }
     }
 
     /// <returns>Null if the node is of an older release. That is not remembered, because it is about to be upgraded.</returns>
@@ -76,7 +105,7 @@ internal sealed class RemoteQueryNode(CallInvoker invoker) : IQueryNode, IGrowin
     private async ValueTask<T> ReceiveAsync<T>(AsyncUnaryCall<T> call, CancellationToken ct)
         where T : IMessage
     {
-        var result = await RpcErrors.CallAsync(call, ct);
+        var result = await CallAsync(call, ct);
         var bytes = result.CalculateSize();
         await Room.Current.ReserveMessageAsync(bytes, presentBytes: bytes, ct);
         return result;
