@@ -59,6 +59,7 @@ public sealed class WebUiTests : IAsyncLifetime, IDisposable
     [InlineData("/webui/tape.js")]
     [InlineData("/webui/events")]
     [InlineData("/webui/cluster.json")]
+    [InlineData("/webui/collections.json")]
     public async Task Another_sites_name_or_page_is_refused(string path)
     {
         var port = _http.BaseAddress!.Port;

@@ -76,6 +76,7 @@ internal sealed class SnapshotBuilder(CatalogSnapshot catalog, IReadOnlyDictiona
         var owner = new NodeIdentity(NodeSession.StreamingNode, assignment.Address, assignment.NodeId);
         return new(assignment.Channel.Name, owner, assignment.Term.Value, state)
         {
+            GraphBacklog = GraphBacklogOf(assignment.Channel),
             DataNode = catalog.DataNodeOf(assignment.Channel) is { } node ? NodeIdentity.Of(node) : null,
             FlushLag = open is null ? null : Lag.Worst(
             [
@@ -85,6 +86,10 @@ internal sealed class SnapshotBuilder(CatalogSnapshot catalog, IReadOnlyDictiona
             ]),
         };
     }
+
+    private long? GraphBacklogOf(PChannel channel) => catalog.QueryNodes
+        .SelectMany(node => reports.GetValueOrDefault(node.Address)?.Reads ?? [])
+        .Where(read => read.Channel == channel.Name && read.HasGraphBacklog).Max(read => (long?)read.GraphBacklog);
 
     private IEnumerable<SubscriberView> Subscribers() =>
         from records in catalog.Subscriptions.Values.GroupBy(s => s.Collection)

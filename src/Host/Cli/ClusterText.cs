@@ -52,7 +52,7 @@ internal sealed class ClusterText(ClusterSnapshot snapshot)
     private string[] RowOf(ChannelView channel) =>
     [
         channel.Name, NameOf(channel.Owner), $"{channel.Term}", channel.State, NameOf(channel.DataNode), TextOf(channel.FlushLag),
-        TextOf(channel.QueryLag),
+        TextOf(channel.QueryLag) + (channel.GraphBacklog > 0 ? $"; {channel.GraphBacklog} rows unindexed" : ""),
     ];
 
     private string[] RowOf(ShardView shard) => [shard.Name, shard.Collection ?? None, NameOf(shard.Node), shard.State];

@@ -1,6 +1,8 @@
 using System.Collections.Frozen;
+using System.Globalization;
 using System.Reflection;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.LiveView;
 using MiniMilvus.LiveView.Cluster;
@@ -137,7 +139,19 @@ internal sealed class WebUi(Func<HttpRequest, string?> reject, bool showsNames)
 
     private static async Task SendEventsAsync(HttpContext context, EventHub hub)
     {
-        using var viewer = hub.Join();
+        CollectionId? selected = null;
+        if (context.Request.Query.TryGetValue("collection", out var text))
+        {
+            if (!long.TryParse(text.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
+            {
+                await SayAsync(context, StatusCodes.Status400BadRequest, "collection: expected an id from collections.json");
+                return;
+            }
+
+            selected = new CollectionId(id);
+        }
+
+        using var viewer = hub.Join(selected);
         if (viewer is null)
         {
             context.Response.Headers.RetryAfter = "2";

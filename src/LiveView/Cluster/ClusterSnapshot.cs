@@ -74,7 +74,7 @@ internal sealed record ClusterSnapshot(
         BrokenLinks = null,
         Silent = null,
         Nodes = [.. Nodes.Select(n => n with { State = NodeView.Unknown, Lag = null, Problem = null })],
-        Channels = [.. Channels.Select(c => c with { State = ChannelView.Unknown, FlushLag = null, QueryLag = null })],
+        Channels = [.. Channels.Select(c => c with { State = ChannelView.Unknown, FlushLag = null, QueryLag = null, GraphBacklog = null })],
     };
 }
 
@@ -124,6 +124,9 @@ internal sealed record ChannelView(string Name, NodeIdentity Owner, long Term, s
 
     /// <summary>The entries that the slowest query node has not applied.</summary>
     public Lag? QueryLag { get; init; }
+
+    /// <summary>The rows that are applied but wait for a graph, on the query node that has the most.</summary>
+    public long? GraphBacklog { get; init; }
 }
 
 /// <summary>One replica of a loaded shard.</summary>

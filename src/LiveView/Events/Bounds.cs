@@ -37,6 +37,9 @@ internal static class Bounds
 
     public const int SegmentsOfLog = 48;
 
+    /// <summary>So many of them are the largest growing segments, and the others are the newest.</summary>
+    public const int LargestSegmentsOfLog = 8;
+
     public const int SearchesOfFrame = 8;
 
     public const int ShardsOfSearch = 64;

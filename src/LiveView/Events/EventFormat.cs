@@ -10,6 +10,9 @@ namespace MiniMilvus.LiveView.Events;
 /// </summary>
 internal sealed class EventFormat(WallClock clock, bool showsNames)
 {
+    /// <summary>The collections to which viewers have narrowed their pages.</summary>
+    public IReadOnlyList<CollectionId> Selected { get; set; } = [];
+
     public const int Version = 1;
 
     public static void Stations(Utf8JsonWriter json)
@@ -110,7 +113,7 @@ internal sealed class EventFormat(WallClock clock, bool showsNames)
 
         json.WriteEndObject();
         json.WriteStartArray("segments");
-        foreach (var segment in state.Segments.TakeLast(Bounds.SegmentsOfLog))
+        foreach (var segment in ListedSegments.Of(state.Segments, Selected))
         {
             json.WriteStartObject();
             Segment(json, "segment", segment.Id);

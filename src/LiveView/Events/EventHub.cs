@@ -73,7 +73,7 @@ internal sealed class EventHub(TimeProvider time, bool showsNames) : IStationSin
     }
 
     /// <summary>Null when there are as many viewers as may be, or the server is not ready or stops.</summary>
-    public Viewer? Join()
+    public Viewer? Join(CollectionId? selected = null)
     {
         lock (_gate)
         {
@@ -82,7 +82,7 @@ internal sealed class EventHub(TimeProvider time, bool showsNames) : IStationSin
                 return null;
             }
 
-            var viewer = new Viewer(Leave);
+            var viewer = new Viewer(Leave) { Selected = selected };
             _viewers.Add(viewer);
             if (!_isWatched)
             {
@@ -142,7 +142,8 @@ internal sealed class EventHub(TimeProvider time, bool showsNames) : IStationSin
             // Of somebody who watched before.
         }
 
-        var composer = new FrameComposer(_view, new EventFormat(new WallClock(time), showsNames));
+        var format = new EventFormat(new WallClock(time), showsNames);
+        var composer = new FrameComposer(_view, format);
         _recentTerms.Clear();
         await LookAsync(source);
         var (lookedAt, spokeAt) = (time.GetTimestamp(), time.GetTimestamp());
@@ -175,6 +176,7 @@ internal sealed class EventHub(TimeProvider time, bool showsNames) : IStationSin
                     return;
                 }
 
+                format.Selected = [.. _viewers.Select(v => v.Selected).OfType<CollectionId>()];
                 _viewers.ForEach(v => v.Offer(frame, snapshot));
             }
 

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using MiniMilvus.Core;
 
 namespace MiniMilvus.LiveView.Events;
 
@@ -13,6 +14,9 @@ internal sealed class Viewer(Action<Viewer> leave) : IDisposable
 
     private bool _needsSnapshot = true;
     private long _lost;
+
+    /// <summary>The collection to which its page is narrowed.</summary>
+    public CollectionId? Selected { get; init; }
 
     public IAsyncEnumerable<Frame> ReadAsync(CancellationToken ct) => _frames.Reader.ReadAllAsync(ct);
 

@@ -44,7 +44,7 @@ function draw(cluster) {
   const channels = [...cluster.channels.filter(channel => !idle.includes(channel)), ...(at('idle').open ? idle : [])];
   at('channels').replaceChildren(...channels.map(channel => element('tr', {}, ...[
     channel.name, nameOf(cluster, channel.owner), String(channel.term), stateLabel(channel.state), nameOf(cluster, channel.data_node),
-    lagText(channel.flush_lag), lagText(channel.query_lag),
+    lagText(channel.flush_lag), lagText(channel.query_lag) + (channel.graph_backlog ? `; ${plural(channel.graph_backlog, 'row')} unindexed` : ''),
   ].map((cell, i) => element('td', { 'data-label': columns[i] }, cell)))));
 }
 

@@ -1,5 +1,6 @@
 // The table of collections: polls collections.json, and searches, sorts and pages it in the browser.
 
+import { problemOf, request } from './server.js';
 import { count, element, plural } from './text.js';
 
 const POLL_MS = 2000;
@@ -89,16 +90,22 @@ class CollectionTable {
   }
 
   async #read() {
+    // No request while the stream fails: if a login is needed, each one would make the browser ask for it.
+    if (this.pipeline.status === 'gone') {
+      this.#fail(this.pipeline.problem);
+      return;
+    }
     try {
-      // Relative to the origin, because fetch rejects a URL that contains the user and password.
-      const url = new URL('collections.json', location.origin + location.pathname);
-      const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
-      if (!response.ok) throw new Error(await response.text());
+      const response = await request('collections.json', { signal: AbortSignal.timeout(TIMEOUT_MS) });
       this.#rows = await response.json();
     } catch (error) {
-      this.#rows = null;
-      this.#problem = `The figures are unknown (${error.message.trim()})`;
+      this.#fail(problemOf(error));
     }
+  }
+
+  #fail(problem) {
+    this.#rows = null;
+    this.#problem = `The figures are unknown. ${problem}`;
   }
 
   #turnTo(page) {

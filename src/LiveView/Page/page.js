@@ -1,6 +1,7 @@
 // The page at /webui/: every log, the segments and the last searches, fed by one stream.
 
 import { connect } from './pipeline.js';
+import { mountCollections } from './collections.js';
 import { drawFaults } from './faults.js';
 import { drawRecall } from './recall.js';
 import { drawSegments } from './segments.js';
@@ -19,6 +20,7 @@ let drawn = '';
 
 mountLegend(at('legend'));
 at('pace').append(paceControls(pace));
+mountCollections(at('collections'), pipeline, pace);
 pipeline.onChange(draw);
 pace.onChange(draw);
 pollCluster();
@@ -30,7 +32,7 @@ function draw() {
   busy.forEach(log => place(log, at('logs')));
   const idle = logs.filter(log => log.shards.length === 0);
   at('idle').hidden = idle.length === 0;
-  at('idle').querySelector('summary').textContent = `${plural(idle.length, 'log')} without a collection`;
+  at('idle').querySelector('summary').textContent = `${plural(idle.length, 'log')} without ${pipeline.selected ? 'this' : 'a'} collection`;
   if (at('idle').open) idle.forEach(log => place(log, at('idle').querySelector('div')));
   for (const [name, tape] of tapes) {
     if (pipeline.logs.has(name)) continue;
@@ -50,8 +52,8 @@ function drawStatus() {
 }
 
 function drawRest(logs) {
-  const segments = JSON.stringify(logs.map(log => [log.shards, log.segments, log.segmentCounts]));
-  if (segments !== drawn) drawSegments(at('segments'), logs);
+  const segments = JSON.stringify([pipeline.selected, logs.map(log => [log.shards, log.segments, log.segmentCounts])]);
+  if (segments !== drawn) drawSegments(at('segments'), logs, pipeline.selected !== null);
   drawn = segments;
   at('no-searches').hidden = pipeline.searches.length > 0;
   for (const search of pipeline.searches.filter(search => !at(`search-${search.key}`))) {

@@ -27,6 +27,8 @@ class Pipeline {
   /** Whether the server has failed to look up the shards and segments, and repeats what it knew. */
   isOutdated = false;
   lost = 0;
+  /** The id of the collection to which the picture is narrowed, or null. */
+  selected = null;
   #listeners = new Set();
   #heard = 0;
   #url;
@@ -59,6 +61,18 @@ class Pipeline {
     this.#listeners.clear();
   }
 
+  select(id) {
+    if (id === this.selected) return;
+    this.selected = id;
+    this.searches = this.searches.filter(search => this.includes(search.shard));
+    this.#see();
+  }
+
+  /** A shard is named {log}_{collection id}v{number}. */
+  includes(shard) {
+    return this.selected === null || shard.slice(shard.lastIndexOf('_')).startsWith(`_${this.selected}v`);
+  }
+
   /** The log that carries the collection, or the one that was written last. */
   find({ channel, collection } = {}) {
     if (channel) return this.logs.get(channel);
@@ -76,7 +90,8 @@ class Pipeline {
     this.#leave();
     this.#following = new AbortController();
     this.status = 'connecting';
-    follow(this.#url, this.#following.signal, events => this.#hear(events), problem => this.#fail(problem));
+    const url = this.selected === null ? this.#url : `${this.#url}?collection=${this.selected}`;
+    follow(url, this.#following.signal, events => this.#hear(events), problem => this.#fail(problem));
     this.#changed();
   }
 
@@ -129,9 +144,15 @@ class Pipeline {
     const log = this.#log(name);
     log.version++;
     Object.assign(log, { term, isWrittenHere, shards, segments, segmentCounts, heldBy });
+    if (this.selected === null) return;
+    log.shards = shards.filter(({ shard }) => this.includes(shard));
+    log.segments = segments.filter(({ shard }) => this.includes(shard));
+    log.segmentCounts = {};
+    for (const { state } of log.segments) log.segmentCounts[state] = (log.segmentCounts[state] ?? 0) + 1;
   }
 
   #searched(search) {
+    if (search.shard && !this.includes(search.shard)) return;
     // A server that was started again counts from one again.
     this.searches = [...this.searches, { ...search, key: ++this.#heard }].slice(-searchesKept);
     const log = [...this.logs.values()].find(other => other.shards.some(shard => shard.shard === search.shard));

@@ -240,6 +240,7 @@ class Tape {
     const state = !isBelow(entry.position, log.marks.durable) ? 'written' : isBelow(entry.position, log.marks.truncated) ? 'truncated' : 'durable';
     const side = entry.kind !== 'transaction' ? '' : entry.message.startsWith('Begin') ? 'begin' : 'end';
     cell.className = `cell ${entry.kind} ${side} ${state}`;
+    cell.classList.toggle('other', Boolean(entry.shard) && !this.pipeline.includes(entry.shard));
     cell.setAttribute('aria-pressed', String(this.#isChosen(key)));
     cell.tabIndex = (this.#current ?? log.entries.at(-1).position.text) === key ? 0 : -1;
     return cell;
