@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Proxy.Access;
+using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Storage.Catalog;
@@ -31,9 +33,15 @@ internal sealed class Harness : IAsyncDisposable
             Coordinator, Catalog, Access = new AccessControl(Catalog, "Milvus", Time), Log, router?.Invoke(this)
                 ?? new SingleQueryNode(Node), new MemoryObjectStore(), Time, Stations,
                     LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Trace).AddProvider(Lines)), options
-                ?? new ProxyOptions()) { ReadClusterVersion = _ => new(ClusterVersion), ReadDeploymentId = _ => new(DeploymentId) });
+                ?? new ProxyOptions())
+        {
+            ReadClusterVersion = _ => new(ClusterVersion),
+            ReadDeploymentId = _ => new(DeploymentId),
+            AskOpenShards = (address, request) => AskOpenShards(address, request),
+        });
     }
 
+    public AskOpenShards AskOpenShards { get; set; } = (_, _) => Task.FromResult(new OpenShardsResponse());
     public int? ClusterVersion { get; set; }
     public string DeploymentId { get; init; } = "test";
     public ManualTime Time { get; } = new() { Jumps = true };

@@ -152,6 +152,22 @@ public sealed class ClosedShardTests
         Assert.Equal((0, 0), (world.Files.Opened, world.Node.SealedBytes));
     }
 
+    [Fact]
+    public async Task Figures_open_no_shard_and_mark_cold_rows_with_deletes_as_an_estimate()
+    {
+        await using var world = await FlushedAsync(s_many);
+        Assert.Empty(world.Node.CountOpenShards());
+        Assert.Empty(world.Node.CountOpenShards(World.Collection));
+        Assert.Equal((0, 0), (world.Log.Readers, world.Files.Opened));
+
+        await world.RetrieveAsync(20, change: r => r with { CountOnly = true });
+        world.Delete(21, [1], shard: 1);
+        await world.RetrieveAsync(21, change: r => r with { CountOnly = true });
+
+        var shards = world.Node.CountOpenShards().ToDictionary(s => s.Shard);
+        Assert.Equal([(1L, false), (1L, true)], world.Channels.Select(c => (shards[c].Rows, shards[c].IsEstimate)));
+    }
+
     private static Task AdvanceUntilStoppedAsync(World world, int shards) => LazyNode.UntilAsync(() =>
     {
         world.Time.Advance(s_many.ShardIdleTimeout);
