@@ -165,7 +165,13 @@ public sealed partial class MilvusCollection
         _client.PollAsync(
             async ct =>
             {
-                var states = await DescribeIndexAsync(fieldName, indexName, ct).ConfigureAwait(false);
+                // With a timestamp, unflushed rows are not pending, so continuing writes do not prolong the wait.
+                var request = new DescribeIndexRequest
+                {
+                    CollectionName = Name, FieldName = fieldName, IndexName = indexName ?? "", Timestamp = long.MaxValue,
+                };
+                var response = await _client.Service.DescribeIndexAsync(request, _client.Options(ct)).ConfigureAwait(false);
+                var states = response.IndexDescriptions.Select(d => new MilvusIndexInfo(d)).ToList();
                 var failed = states.FirstOrDefault(s => s.State == IndexState.Failed);
                 return failed is not null
                     ? throw new InvalidOperationException($"Index {failed.IndexName} of {Name}.{fieldName} failed: {failed.FailReason}")
