@@ -136,6 +136,32 @@ public sealed class LivePageTests : IAsyncLifetime
         Assert.Equal(0, await _page.EvaluateAsync<int>("document.documentElement.scrollWidth - document.documentElement.clientWidth"));
     }
 
+    [ChromiumFact]
+    public async Task Collection_is_found_in_a_cluster_and_narrows_the_pipeline_across_a_reload()
+    {
+        await using var cluster = await Deployment.StartAsync(Topology.FiveProcesses, _folder.Data);
+        float[] vector = [1, 2];
+        for (var i = 1; i <= 12; i++)
+        {
+            var (collectionName, data) = ($"tenant_{i}", Enumerable.Range(0, i).Select(id => new { id, vector }));
+            await PostAsync(cluster.Proxy, "collections/create", new { collectionName, dimension = 2 });
+            await PostAsync(cluster.Proxy, "entities/insert", new { collectionName, data });
+        }
+
+        await OpenAsync(cluster.Proxy);
+        var rows = _page.Locator("#collections tbody tr");
+        await Expect(_page.Locator("#collections .tools")).ToContainTextAsync("1–10 of 12 collections");
+        await _page.GetByRole(AriaRole.Searchbox).FillAsync("ant_9");
+        await Expect(rows.Locator("td")).ToHaveTextAsync(
+            new[] { "^default$", "^loaded$", "^9$", "^9$", "^0$", @"^20\d\d-", "^–$" }.Select(pattern => new Regex(pattern)));
+
+        await rows.GetByRole(AriaRole.Button).ClickAsync();
+        await _page.ReloadAsync();
+        await Expect(_page.Locator(Chips)).ToHaveTextAsync([new Regex("^tenant_9")]);
+        await _page.GetByText("Show all collections").ClickAsync();
+        await Expect(_page.Locator("#segments .growing")).ToContainTextAsync("4 more");
+    }
+
     /// <summary>Returns the <c>data</c> of each response.</summary>
     private static async Task<List<JsonElement>> RunAsync(ManualShell shell, List<string> blocks)
     {
