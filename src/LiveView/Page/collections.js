@@ -90,7 +90,7 @@ class CollectionTable {
   }
 
   async #read() {
-    // No request while the stream fails: if a login is needed, each one would make the browser ask for it.
+    // No request while the stream fails: if a login is needed, each one would count as a failed login.
     if (this.pipeline.status === 'gone') {
       this.#fail(this.pipeline.problem);
       return;

@@ -61,14 +61,14 @@ internal sealed class ShardFigures
         foreach (var segment in snapshot.Segments.Where(s => visible.Contains(s.Partition)))
         {
             var deleted = segment.Deletes.Count; // First, because both counts grow.
-            var rows = segment.Rows - deleted;
-            Rows += rows;
+            var written = segment.Rows;
+            Rows += written - deleted;
             var record = catalog.FindSegment(collection.Id, segment.Id);
             IsEstimate |= record is not null && record.MaxTick >= record.RowsUntil;
             if (segment is GrowingSegment growing && record is null or { State: SegmentState.Growing })
             {
-                UnflushedRows += rows;
-                CountUnflushed(growing);
+                UnflushedRows += written - deleted;
+                CountUnflushed(growing, written);
             }
         }
 
@@ -79,7 +79,8 @@ internal sealed class ShardFigures
         }
     }
 
-    private void CountUnflushed(GrowingSegment segment)
+    /// <param name="rows">The rows that were counted. More may have arrived since.</param>
+    private void CountUnflushed(GrowingSegment segment, int rows)
     {
         if (!segment.TryAcquire())
         {
@@ -89,14 +90,14 @@ internal sealed class ShardFigures
         try
         {
             UnflushedBytes += segment.Describe().Bytes;
-            if (segment.Rows > 0)
+            if (rows > 0)
             {
-                LastWrite = Timestamp.Later(LastWrite, segment.TickOf(segment.Rows - 1));
+                LastWrite = Timestamp.Later(LastWrite, segment.TickOf(rows - 1));
             }
 
             foreach (var vectors in segment.Vectors.Where(v => v.HasBacklog))
             {
-                GraphBacklog[vectors.Field] = GraphBacklog.GetValueOrDefault(vectors.Field) + vectors.UnindexedRows;
+                GraphBacklog[vectors.Field] = GraphBacklog.GetValueOrDefault(vectors.Field) + Math.Max(0, rows - vectors.LinkedRows);
             }
         }
         finally
