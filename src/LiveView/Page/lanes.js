@@ -12,14 +12,15 @@ export const readers = [
 export const newLanes = () => readers.map(reader => element('div', { className: `lane ${reader.name.replace(' ', '-')}` }));
 
 /** Consecutive inserts into one segment form one bar. `choose` is called with a search that was clicked. */
-export function drawLanes(lanes, log, places, choose, { rowCounts = true }) {
+export function drawLanes(lanes, log, places, choose, { rowCounts = true, includes }) {
+  const included = places.filter(({ entry }) => entry?.shard && includes(entry.shard));
   const segments = new Map(log.segments.map(segment => [segment.segment, segment]));
   readers.forEach((reader, i) => {
     const end = endOf(places, log.readers[reader.name] ?? log.marks.truncated);
     const read = element('span', { className: 'read' });
     read.style.width = `${end}px`;
     for (const old of lanes[i].querySelectorAll('.read, .run')) old.remove();
-    lanes[i].prepend(read, ...runsOf(places, end).map(run => drawRun(run, reader, segments.get(run.segment), rowCounts)));
+    lanes[i].prepend(read, ...runsOf(included, end).map(run => drawRun(run, reader, segments.get(run.segment), rowCounts)));
   });
   drawSearches(lanes[0], searchesOf(log, places), choose);
 }

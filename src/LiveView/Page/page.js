@@ -33,7 +33,7 @@ function draw() {
   const idle = logs.filter(log => log.shards.length === 0);
   at('idle').hidden = idle.length === 0;
   at('idle').querySelector('summary').textContent = `${plural(idle.length, 'log')} without ${pipeline.selected ? 'this' : 'a'} collection`;
-  if (at('idle').open) idle.forEach(log => place(log, at('idle').querySelector('div')));
+  idle.filter(log => at('idle').open || tapes.has(log.name)).forEach(log => place(log, at('idle').querySelector('div')));
   for (const [name, tape] of tapes) {
     if (pipeline.logs.has(name)) continue;
     tape.close();

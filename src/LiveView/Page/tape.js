@@ -63,9 +63,9 @@ export function paceControls(pace) {
   return element('div', { className: 'pace', role: 'group', 'aria-label': 'Playback speed' }, ...buttons);
 }
 
-function namesOn(log) {
+function namesOn(log, isNarrowed) {
   const names = [...new Set(log.shards.map(shard => shard.collection ?? shard.shard))];
-  if (names.length === 0) return 'No collection';
+  if (names.length === 0) return isNarrowed ? 'Other collections' : 'No collection';
   return names.length > 4 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ');
 }
 
@@ -157,7 +157,7 @@ class Tape {
     const hasEntries = Boolean(log?.isWrittenHere && log.entries.length);
     this.empty.hidden = hasEntries;
     this.body.hidden = this.told.hidden = !hasEntries;
-    this.title.replaceChildren(...(log ? [namesOn(log), ' ', element('small', {}, log.name)] : ['The log']));
+    this.title.replaceChildren(...(log ? [namesOn(log, this.pipeline.selected !== null), ' ', element('small', {}, log.name)] : ['The log']));
     if (!hasEntries) {
       this.empty.textContent = this.#whyEmpty(log);
       return;
@@ -167,7 +167,7 @@ class Tape {
     const places = this.#drawCells(log);
     this.layer.querySelectorAll('.mark').forEach(old => old.remove());
     this.layer.append(...drawMarks(log.marks, places), ...this.lanes.filter(lane => !lane.isConnected));
-    drawLanes(this.lanes, log, places, search => this.choose({ search }), this.options);
+    drawLanes(this.lanes, log, places, search => this.choose({ search }), { ...this.options, includes: shard => this.pipeline.includes(shard) });
     this.marks.replaceChildren(...tellMarks(log));
     this.held.textContent = isGone ? `${this.pipeline.problem}. Showing the last known state.` : heldBack(log);
     // Uses the entry's latest state, because it reaches more stations while it is shown.
