@@ -93,6 +93,22 @@ public sealed class RowHistoryTests
     }
 
     [Fact]
+    public async Task Logged_delete_ends_the_uncertainty_that_a_purge_leaves()
+    {
+        await using var world = await StartAsync();
+        var (record, _) = await FlushReplacedRowAsync(world);
+        await world.RollAsync();
+        await world.TruncateAsync(new LogPosition(1, 0));
+        world.DeleteFirstLogSegment();
+        await world.AppendAsync(true, Delete(8));
+        await world.AppendAsync(true, Delete(8));
+        await world.AppendAsync(true, Delete(8), Insert(await world.BeginSegmentAsync(), 8));
+        await world.CompactAsync(record.End, world.Tick, rows => rows.Skip(1), record);
+
+        Assert.Equal([DeletedIfPresent, DeletedNothing, Inserted], (await ReadAsync(world, 8)).Changes.Select(c => c.Kind));
+    }
+
+    [Fact]
     public async Task Compaction_during_the_read_starts_it_again()
     {
         await using var world = await StartAsync();

@@ -16,7 +16,7 @@ namespace MiniMilvus.Maintenance.History;
 
 /// <summary>Applies the writes of one key in tick order, and names the effect of each.</summary>
 /// <param name="imports">The recorded imports of the collection.</param>
-/// <param name="rowsKnownAfter">Every row that existed after this timestamp is among the writes.</param>
+/// <param name="rowsKnownAfter">Every row that existed after this timestamp is among the writes. Max if these have gaps.</param>
 /// <param name="purgedExpiredUntil">A compaction may have purged the expired rows that were committed up to this.</param>
 internal sealed class RowTimeline(
     CollectionRecord collection, IReadOnlyList<ImportRecord> imports, Timestamp rowsKnownAfter, Timestamp purgedExpiredUntil)
@@ -24,6 +24,9 @@ internal sealed class RowTimeline(
     private readonly Queue<Timestamp> _timeToLiveChanges = new((collection.FormerTimesToLive ?? []).Select(former => former.Until));
     private readonly List<KeyWrite> _rows = [];
     private readonly List<KeyWrite> _expiredRows = [];
+
+    /// <summary>The partitions from which a logged delete has removed any unknown row. The log has all their later rows.</summary>
+    private readonly HashSet<PartitionId> _cleared = [];
 
     /// <summary>The record with the time to live that has been in effect since <see cref="_timeToLiveSince"/>.</summary>
     private CollectionRecord _past = CollectionHistory.At(collection, Timestamp.Zero);
@@ -48,7 +51,7 @@ internal sealed class RowTimeline(
             removed += count;
             if (inserts.Count == 0)
             {
-                Changes.Add(new RowChange(KindOfDelete(tick, count), tick, delete));
+                Changes.Add(new RowChange(KindOfDelete(delete, count), tick, delete));
             }
         }
 
@@ -64,6 +67,11 @@ internal sealed class RowTimeline(
             {
                 _rows.Add(insert);
             }
+        }
+
+        if (rowsKnownAfter != Timestamp.Max)
+        {
+            _cleared.UnionWith(deletes.Where(d => d.Position is not null && d.Before == tick).Select(d => d.Partition));
         }
 
         foreach (var drop in writes.Where(write => write.Kind == KeyWriteKind.DropPartition))
@@ -128,14 +136,17 @@ internal sealed class RowTimeline(
         return _rows.RemoveAll(isRemoved);
     }
 
-    private RowChangeKind KindOfDelete(Timestamp tick, int removed)
+    private bool AreRowsKnownBefore(KeyWrite write) =>
+        write.Tick > rowsKnownAfter || _cleared.Contains(write.Partition) || _cleared.Contains(PartitionId.All);
+
+    private RowChangeKind KindOfDelete(KeyWrite delete, int removed)
     {
         if (removed > 0)
         {
             return RowChangeKind.Deleted;
         }
 
-        return tick > rowsKnownAfter ? RowChangeKind.DeletedNothing : RowChangeKind.DeletedIfPresent;
+        return AreRowsKnownBefore(delete) ? RowChangeKind.DeletedNothing : RowChangeKind.DeletedIfPresent;
     }
 
     private RowChangeKind KindOfInsert(KeyWrite insert, bool hasDelete, int removed)
@@ -147,7 +158,7 @@ internal sealed class RowTimeline(
 
         // Unlike the files, the log always keeps the delete of a replacement with its insert.
         var isLoggedAlone = insert.Position is not null && !hasDelete;
-        return isLoggedAlone || insert.Tick > rowsKnownAfter ? RowChangeKind.Inserted : RowChangeKind.InsertedOrReplaced;
+        return isLoggedAlone || AreRowsKnownBefore(insert) ? RowChangeKind.Inserted : RowChangeKind.InsertedOrReplaced;
     }
 
     private RowChangeKind KindOfImport(KeyWrite insert)
