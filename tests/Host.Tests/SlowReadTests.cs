@@ -59,7 +59,7 @@ public sealed class SlowReadTests
     });
 
     [Fact]
-    public void Log_omits_fast_reads_and_limits_the_rate_of_each_outcome()
+    public void Log_omits_fast_reads_and_limits_the_rate_of_each_operation_and_outcome()
     {
         var (lines, time) = (new Lines(), new ManualTime());
         var log = new SlowReadLog(TimeSpan.FromSeconds(1), lines, time);
@@ -70,6 +70,7 @@ public sealed class SlowReadTests
         log.Finish(Read(ReadOutcome.Completed, 1000));
         log.Finish(Read(ReadOutcome.Completed, 2000));
         log.Finish(Read(ReadOutcome.TimedOut, 20));
+        log.Finish(Read(ReadOutcome.TimedOut, 20) with { Operation = "Query" });
         time.Advance(TimeSpan.FromSeconds(10));
         var partial = Read(ReadOutcome.Completed, 3000);
         log.Finish(partial with { Times = partial.Times with { Unreported = TimeSpan.FromSeconds(2) } });
@@ -80,6 +81,7 @@ public sealed class SlowReadTests
         [
             $"Search on an unknown collection completed after 1000 ms: {Phases}, other 990; {Scanned}",
             $"Search on an unknown collection timed out after 20 ms: {Phases}, other 10; {Scanned}",
+            $"Query on an unknown collection timed out after 20 ms: {Phases}, other 10; {Scanned}",
             $"Search on an unknown collection completed after 3000 ms: {Phases}, other 990; {Scanned}. These figures omit 2000 ms on "
                 + "query nodes that sent none; see their logs (1 similar messages were suppressed)",
         ];

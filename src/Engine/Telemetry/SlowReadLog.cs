@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Proxy;
@@ -9,9 +10,8 @@ internal sealed partial class SlowReadLog(TimeSpan slow, ILogger logger, TimePro
 {
     private const string Prefix = "minimilvus.read.";
 
-    /// <summary>Each outcome has its own rate limit, so that frequent cancellations do not hide a timeout.</summary>
-    private readonly Dictionary<ReadOutcome, RetryLogger> _loggers =
-        Enum.GetValues<ReadOutcome>().ToDictionary(outcome => outcome, _ => new RetryLogger(logger, time));
+    /// <summary>Each operation and outcome has its own rate limit, so that frequent cancellations do not hide a timeout.</summary>
+    private readonly ConcurrentDictionary<(string Operation, ReadOutcome Outcome), RetryLogger> _loggers = [];
 
     public bool IsEnabled => false;
 
@@ -37,7 +37,8 @@ internal sealed partial class SlowReadLog(TimeSpan slow, ILogger logger, TimePro
         var unreported = Milliseconds(times.Unreported);
         var note = unreported == 0 ? "" : $". These figures omit {unreported} ms on query nodes that sent none; see their logs";
         var outcome = Describe(read.Outcome);
-        LogRead(_loggers[read.Outcome], read.Operation, collection, outcome, Milliseconds(times.Total), Milliseconds(times.Log),
+        var limited = _loggers.GetOrAdd((read.Operation, read.Outcome), _ => new RetryLogger(logger, time));
+        LogRead(limited, read.Operation, collection, outcome, Milliseconds(times.Total), Milliseconds(times.Log),
             Milliseconds(times.Loading), Milliseconds(times.Filtering), Milliseconds(times.Searching), Milliseconds(times.Other),
             times.FilteredRows, times.SearchedRows, note);
     }
