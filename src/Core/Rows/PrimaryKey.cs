@@ -13,6 +13,9 @@ public readonly record struct PrimaryKey(long Number, string? Text = null) : ICo
     public int CompareTo(PrimaryKey other) =>
         Text is null || other.Text is null ? Number.CompareTo(other.Number) : Utf8Order.Compare(Text, other.Text);
 
+    /// <summary>The index of the shard that holds this key.</summary>
+    internal int ShardAmong(int shards) => (int)(StableHash() % (uint)shards);
+
     /// <summary>A hash that is the same on every machine and in every run: it routes rows to shards.</summary>
     public uint StableHash()
     {

@@ -42,7 +42,7 @@ internal sealed class RowHistoryReader(BackupSource source, TimeProvider time, i
         var catalog = CatalogSnapshot.Of(metadata);
         var collection = BackupJob.Find(catalog, (database, name));
         var key = ParseKey(collection, keyText);
-        var shard = collection.Channels[(int)(key.StableHash() % (uint)collection.Channels.Length)]; // As the proxy routes it.
+        var shard = collection.Channels[key.ShardAmong(collection.Channels.Length)];
 
         var scan = new KeyScan(source, catalog, shard, key, writesMax);
         await scan.ReadLogAsync(await source.Logs.InspectAsync(shard.PChannel.Name, metadata, ct), ct);

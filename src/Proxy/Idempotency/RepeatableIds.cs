@@ -60,7 +60,7 @@ internal static class RepeatableIds
     }
 
     public static int[] ShardsOf(CollectionRecord collection, Column keys) =>
-        [.. Enumerable.Range(0, keys.Count).Select(row => RowRouter.ShardOf(RowBatch.KeyOf(keys, row), collection.Channels.Length))];
+        [.. Enumerable.Range(0, keys.Count).Select(row => RowBatch.KeyOf(keys, row).ShardAmong(collection.Channels.Length))];
 
     private static bool IsGenerated(ReadOnlySpan<byte> result, int row) =>
         !result.IsEmpty && (result.Length == sizeof(long) || (result[sizeof(long) + (row / 8)] & (1 << (row % 8))) != 0);
@@ -75,7 +75,7 @@ internal static class RepeatableIds
             {
                 numbers[row] = next++;
             }
-            while (shards > 1 && RowRouter.ShardOf(GeneratedKeys.ToKey(field, numbers[row]), shards) != shardOfRow[row]);
+            while (shards > 1 && GeneratedKeys.ToKey(field, numbers[row]).ShardAmong(shards) != shardOfRow[row]);
         }
 
         return (GeneratedKeys.ToColumn(field, numbers), next);

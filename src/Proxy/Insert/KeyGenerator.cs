@@ -69,7 +69,7 @@ internal sealed class KeyGenerator(IIdAllocator ids, Func<CancellationToken, Val
         }
 
         var wanted = Enumerable.Range(0, old.Count)
-            .GroupBy(row => RowRouter.ShardOf(RowBatch.KeyOf(old, row), shards))
+            .GroupBy(row => RowBatch.KeyOf(old, row).ShardAmong(shards))
             .ToDictionary(g => g.Key, g => new Queue<int>(g));
         var (tried, picks) = (new List<Column>(), new RowPick[old.Count]);
         for (var left = old.Count; left > 0;)
@@ -77,7 +77,7 @@ internal sealed class KeyGenerator(IIdAllocator ids, Func<CancellationToken, Val
             tried.Add(await NewAsync(collection, left + (8 * shards), ct));
             for (var i = 0; i < tried[^1].Count; i++)
             {
-                var shard = RowRouter.ShardOf(RowBatch.KeyOf(tried[^1], i), shards);
+                var shard = RowBatch.KeyOf(tried[^1], i).ShardAmong(shards);
                 if (wanted.TryGetValue(shard, out var rows) && rows.TryDequeue(out var row))
                 {
                     picks[row] = new RowPick(tried.Count - 1, i);

@@ -41,7 +41,7 @@ internal sealed class PartialUpdate(
             Retriever.CheckLoaded(current);
             var partition = InsertHandler.Partition(current, partitionName);
             var rows = Enumerable.Range(0, given.Count)
-                .Where(row => shards.Contains(current.Channels[RowRouter.ShardOf(RowBatch.KeyOf(givenKeys, row), current.Channels.Length)]))
+                .Where(row => shards.Contains(current.Channels[RowBatch.KeyOf(givenKeys, row).ShardAmong(current.Channels.Length)]))
                 .ToArray();
             var oldKeys = givenKeys.Take(rows);
             var parts = Catalog.WithParts(current, partition);

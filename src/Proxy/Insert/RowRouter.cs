@@ -119,8 +119,6 @@ internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower, T
         return writes.ToImmutable();
     }
 
-    public static int ShardOf(PrimaryKey key, int shards) => (int)(key.StableHash() % (uint)shards);
-
     private static InsertBody Message(
         CollectionRecord collection, PartitionId partition, RowBatch rows, ImmutableArray<AnalyzedTexts> texts) =>
         new(collection.Id, partition, SegmentId.None, collection.Schema.Version,
@@ -139,7 +137,7 @@ internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower, T
 
         for (var row = 0; row < rows.Count; row++)
         {
-            of[ShardOf(rows.KeyAt(row), shards)].Add(row);
+            of[rows.KeyAt(row).ShardAmong(shards)].Add(row);
         }
 
         return of;
