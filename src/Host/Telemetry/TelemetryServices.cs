@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Diagnostics.Metrics;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Wiring;
@@ -46,7 +47,7 @@ internal static class TelemetryServices
             });
             if (IsExported(settings, "METRICS"))
             {
-                metrics.AddOtlpExporter();
+                metrics.AddOtlpExporter(UseOwnEndpoint(settings, "METRICS"));
             }
         });
         if (!IsExported(settings, "TRACES"))
@@ -58,7 +59,7 @@ internal static class TelemetryServices
             // Only API calls to this server. The servers of a rehearsal have no tracer.
             .AddAspNetCoreInstrumentation(o => o.Filter = request => request.RequestServices.GetService<TracerProvider>() is not null
                 && (request.Request.Protocol == HttpProtocol.Http2 || RestEndpoint.Has(request.Request.Path)))
-            .AddOtlpExporter());
+            .AddOtlpExporter(UseOwnEndpoint(settings, "TRACES")));
         return new StationTraces(TimeProvider.System);
     }
 
@@ -70,9 +71,24 @@ internal static class TelemetryServices
     }
 
     private static bool IsExported(Dictionary<string, string?> settings, string signal) =>
-        (settings.ContainsKey(Endpoint) || settings.ContainsKey($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT"))
+        (settings.ContainsKey(Endpoint) || settings.ContainsKey(EndpointOf(signal)))
         && settings.GetValueOrDefault($"OTEL_{signal}_EXPORTER") != "none"
         && !string.Equals(settings.GetValueOrDefault("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase);
+
+    private static string EndpointOf(string signal) => $"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT";
+
+    /// <summary>An exporter for one signal reads only the general variable, and would send to its default address instead.</summary>
+    private static Action<OtlpExporterOptions> UseOwnEndpoint(Dictionary<string, string?> settings, string signal)
+    {
+        if (settings.GetValueOrDefault(EndpointOf(signal)) is not { Length: > 0 } text)
+        {
+            return _ => { };
+        }
+
+        return Uri.TryCreate(text, UriKind.Absolute, out var endpoint)
+            ? exporter => exporter.Endpoint = endpoint
+            : throw MiniMilvusException.Invalid($"{EndpointOf(signal)}: expected an absolute URL");
+    }
 
     private static MetricStreamConfiguration ViewOf(Instrument instrument)
     {

@@ -59,4 +59,30 @@ public sealed class TelemetryTests
             await rows.FlushAsync();
         }
     }
+
+    [Fact]
+    public async Task Signal_with_its_own_endpoint_is_sent_there()
+    {
+        using var request = new Activity("a user's request").SetIdFormat(ActivityIdFormat.W3C);
+        request.ActivityTraceFlags = ActivityTraceFlags.Recorded;
+        request.Start();
+        await using var general = new TraceCollector(request.TraceId.ToHexString());
+        await using var traces = new TraceCollector(request.TraceId.ToHexString());
+        using var folder = new DataFolder();
+        await using var server = await ServerProcess.StartAsync(
+        [
+            "env", $"OTEL_EXPORTER_OTLP_ENDPOINT={general.Address}", $"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT={traces.Address}/v1/traces",
+            "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf", "OTEL_BSP_SCHEDULE_DELAY=100", "OTEL_METRIC_EXPORT_INTERVAL=500",
+            .. ServerProcess.Command(folder.Data, []),
+        ]);
+        using var client = new MilvusClient(new Uri($"http://{server.GrpcAddress}"), "root", Password);
+        var rows = await client.CreateCollectionAsync(
+            "rows", [FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.CreateFloatVector("vector", dimension: 2)]);
+
+        await rows.InsertAsync([FieldData.Create("id", new long[] { 1 }), FieldData.CreateFloatVector("vector", new float[2], 2)]);
+
+        await traces.WaitForAsync([StationTable.All.First(s => s.Way == StationWay.Row).Name], s_patience);
+        await general.WaitForAsync([TraceCollector.Metrics], s_patience);
+        Assert.Equal([TraceCollector.Metrics], general.Names);
+    }
 }
