@@ -170,6 +170,7 @@ public sealed class ClusterPageTests : IDisposable
         (HttpMethod Method, string Url)[] requests =
         [
             (HttpMethod.Get, $"http://{server.HttpAddress}/webui/cluster.json"),
+            (HttpMethod.Get, $"http://{server.HttpAddress}/webui/collections.json"),
             (HttpMethod.Get, At(page, "cluster.json")),
             (HttpMethod.Post, At(page, "nodes/proxy-1/pause")),
         ];

@@ -45,6 +45,26 @@ public sealed class CollectionsVerbTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Fork_is_counted_apart_from_its_source_and_rows_that_can_expire_are_an_estimate()
+    {
+        await _server.InitializeAsync();
+        await _server.CreateAsync("source");
+        await _server.WriteAsync("insert", "source", 1, [1, 2, 3]);
+        await _server.ForkAsync("source", "fork");
+        await _server.WriteAsync("insert", "source", 1, [4, 5]);
+        await _server.DeleteAsync("fork", "id == 1");
+        var properties = new Dictionary<string, string> { ["collection.ttl.seconds"] = "86400" };
+        await _server.PostAsync("collections/alter_properties", new { collectionName = "source", properties });
+        await ApplyLogAsync("source");
+        await ApplyLogAsync("fork");
+
+        var (code, output, _) = await RunAsync();
+
+        Assert.Equal(0, code);
+        Assert.Matches(@"\nfork ~?2 .*\nsource ~5 ", output);
+    }
+
+    [Fact]
     public async Task Page_tells_equal_names_apart_and_omits_an_import_until_it_completes()
     {
         await _server.InitializeAsync();
