@@ -62,8 +62,8 @@ public partial class MilvusCollection<TKey, TRecord>
         while (skip > 0 && (top > RemoteCollection.PageRows || skip > WindowMax - top))
         {
             var skipped = Math.Min(skip, WindowMax);
-            var last = await _remote.QueryAsync(rest, [_mapper.Key.Name], offset: skipped - 1, limit: 1, level, ct)
-                .SingleAsync(ct).ConfigureAwait(false);
+            var last = await _remote.QueryPageAsync(rest, [_mapper.Key.Name], offset: skipped - 1, limit: 1, level, ct)
+                .ConfigureAwait(false);
             if (_mapper.Key.ReadStored(last) is not [{ } key])
             {
                 yield break;

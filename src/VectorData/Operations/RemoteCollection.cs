@@ -83,21 +83,14 @@ internal sealed class RemoteCollection
         FilterTemplate filter, List<string> fields, int offset, int limit, ConsistencyLevel level,
         [EnumeratorCancellation] CancellationToken ct)
     {
-        var parameters = new QueryParameters
-        {
-            FilterTemplates = filter.Parameters,
-            OutputFields = fields,
-            Offset = offset > 0 ? offset : null,
-            Limit = limit,
-            ConsistencyLevel = level,
-        };
         if (limit <= PageRows)
         {
             // An iterator would take up to three round trips.
-            yield return await RunLoadedAsync("Query", c => c.QueryAsync(filter.Text, parameters, ct), ct).ConfigureAwait(false);
+            yield return await QueryPageAsync(filter, fields, offset, limit, level, ct).ConfigureAwait(false);
             yield break;
         }
 
+        var parameters = ParametersOf(filter, fields, offset, limit, level);
         IAsyncEnumerator<IReadOnlyList<FieldData>>? pages = null;
         try
         {
@@ -121,6 +114,13 @@ internal sealed class RemoteCollection
         }
     }
 
+    public Task<IReadOnlyList<FieldData>> QueryPageAsync(
+        FilterTemplate filter, List<string> fields, int offset, int limit, ConsistencyLevel level, CancellationToken ct)
+    {
+        var parameters = ParametersOf(filter, fields, offset, limit, level);
+        return RunLoadedAsync("Query", c => c.QueryAsync(filter.Text, parameters, ct), ct);
+    }
+
     public Task<IReadOnlyList<FieldData>> QuerySortedAsync(
         FilterTemplate filter, List<string> fields, SortOrder order, int offset, int limit, ConsistencyLevel level, CancellationToken ct) =>
         RunLoadedAsync("Query", async c =>
@@ -137,6 +137,18 @@ internal sealed class RemoteCollection
             };
             return await c.QueryAsync(filter.Text, parameters, ct).ConfigureAwait(false);
         }, ct);
+
+    private static QueryParameters ParametersOf(FilterTemplate filter, List<string> fields, int offset, int limit, ConsistencyLevel level)
+    {
+        return new QueryParameters
+        {
+            FilterTemplates = filter.Parameters,
+            OutputFields = fields,
+            Offset = offset > 0 ? offset : null,
+            Limit = limit,
+            ConsistencyLevel = level,
+        };
+    }
 
     /// <summary>Milvus 2.6 silently ignores an order. A server that applies orders rejects one on a field that cannot exist.</summary>
     private async Task RequireSortingAsync(MilvusCollection collection, CancellationToken ct)
