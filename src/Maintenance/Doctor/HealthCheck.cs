@@ -9,6 +9,7 @@ using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.S3;
 using MiniMilvus.Woodpecker;
+using MiniMilvus.Woodpecker.Inspection;
 
 namespace MiniMilvus.Maintenance.Doctor;
 
@@ -115,55 +116,124 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
 
     private async Task LookInsideAsync(CancellationToken ct)
     {
-        using var said = new StringWriter();
-        using var deployment = await Deployment.OpenAsync(options, connections, said, time, ct);
+        // 1. Read the metadata, on which all other steps depend.
+        using var notes = new StringWriter();
+        using var deployment = await Deployment.OpenAsync(options, connections, notes, time, ct);
+        if (await ReadCurrentMetadataAsync(deployment, ct) is not { } known)
+        {
+            return;
+        }
+
+        Add(ClockFindings.Of(known, options.TimestampWindow, time.GetUtcNow()));
+        LookAtFence(known);
+
+        // 2. Find out whether the deployment is running. Only then are its nodes asked, because sessions outlive their coordinator.
+        await LookAtCoordinatorAsync(deployment.Metadata, known, ct);
+        var catalog = CatalogSnapshot.Of(known);
+        List<FaultReport> reported = [];
+        if (_isUp)
+        {
+            await LookAtNodesAsync(catalog, ct);
+            reported = await AskNodesAsync(catalog, ct);
+        }
+
+        // 3. List the faults that the catalog records or the nodes have reported.
+        _findings.AddRange(catalog.Faults(reported).Select(Describe));
+        Add(NodeFindings.OfFiles(catalog, _isUp));
+
+        // 4. Compare the logs with the catalog. Both must come from one revision: a channel may have moved since it was read.
+        var logs = await deployment.Logs.InspectAllAsync(known, ct).ToListAsync(ct);
+        var stores = await deployment.LogStores.ListAsync(ct);
+        _findings.AddRange(LogStoreFindings.Of(stores, logs, options.Woodpecker.IsReplicated ? options.Woodpecker.Replicas : 0));
+        LookAtAssignments(catalog, logs);
+        _findings.AddRange(SubscriberFindings.Of(catalog, logs, time.GetUtcNow()));
+        _findings.AddRange(ErasureFindings.Of(catalog, time.GetUtcNow()));
+        foreach (var log in logs)
+        {
+            LookAtLog(log, catalog, known);
+        }
+    }
+
+    /// <returns>Null, after adding a finding, if the metadata is unreadable or is not the current metadata of this data.</returns>
+    private async Task<MetaRange?> ReadCurrentMetadataAsync(Deployment deployment, CancellationToken ct)
+    {
         var began = time.GetTimestamp();
         var known = await deployment.Metadata.ReadAsync(ct);
         if (known is null)
         {
-            _findings.Add(deployment.Metadata.Damage is { } damage
-                ? HealthFinding.Problem("metadata", damage, "intact records", "run minimilvus verify; restore the damaged file from a copy")
-                : HealthFinding.Problem("metadata", deployment.Metadata.Unreachable!, "a reachable store",
-                    "check --data, --metaType, --etcd.endpoints or --coordinator, and that the store is running"));
-            return;
+            _findings.Add(DescribeUnreadable(deployment.Metadata));
+            return null;
         }
 
         var readTime = time.GetElapsedTime(began);
         if (await deployment.Age.FindProblemAsync(ct) is { } problem)
         {
             _findings.Add(HealthFinding.Problem("metadata", problem.Description, "the current metadata of this data", problem.Advice));
-            return; // The other checks would give advice that is based on the wrong metadata.
+            return null; // The other checks would give advice that is based on the wrong metadata.
         }
 
         _findings.Add(HealthFinding.Ok("metadata", $"{deployment.Metadata.Place}: {known.Entries.Length} keys read in "
             + $"{HealthReportText.Milliseconds(readTime)}, revision {known.Revision}"));
-        Add(ClockFindings.Of(known, options.TimestampWindow, time.GetUtcNow()));
+        return known;
+    }
+
+    private static HealthFinding DescribeUnreadable(MetadataView metadata)
+    {
+        if (metadata.Damage is { } damage)
+        {
+            return HealthFinding.Problem(
+                "metadata", damage, "intact records", "run minimilvus verify; restore the damaged file from a copy");
+        }
+
+        return HealthFinding.Problem("metadata", metadata.Unreachable!, "a reachable store",
+            "check --data, --metaType, --etcd.endpoints or --coordinator, and that the store is running");
+    }
+
+    private void LookAtFence(MetaRange known)
+    {
         if (_probed is not null && known.Entries.FirstOrDefault(e => e.Key == ObjectFences.Key) is { } decided)
         {
             _findings.Add(StoreFindings.OfFence(StoreCapabilities.Decode(decided.Value.Span), _probed));
         }
+    }
 
+    /// <summary>Sets <see cref="_isUp"/> if a coordinator runs. <see cref="LookAtFolder"/> has done so for metadata in a folder.</summary>
+    private async Task LookAtCoordinatorAsync(MetadataView metadata, MetaRange known, CancellationToken ct)
+    {
         if (options.Etcd is not null)
         {
             LookAtLease(known);
+            return;
         }
-        else if (deployment.Metadata.Journal is not null)
+
+        if (metadata.Journal is not null)
         {
-            var owner = await deployment.Metadata.FindBucketOwnerAsync(ct);
+            var owner = await metadata.FindBucketOwnerAsync(ct);
             _isUp |= owner is not null;
             _findings.Add(OwnerFindings.OfBucket(owner));
         }
         else if (options.Bucket is not null && options.CoordinatorAddress.Length == 0)
         {
             var needsEtcd = _probed is { NeedsLock: true } || options.Woodpecker.IsReplicated;
-            _findings.Add(StoreFindings.OfLocalMetadata(deployment.Metadata.Place, needsEtcd ? "etcd" : "bucket"));
+            _findings.Add(StoreFindings.OfLocalMetadata(metadata.Place, needsEtcd ? "etcd" : "bucket"));
         }
 
-        _isUp |= options.Etcd is null && options.CoordinatorAddress.Length > 0; // it has just answered
-        var catalog = CatalogSnapshot.Of(known);
-        await LookAtNodesAsync(catalog, ct);
-        _findings.AddRange(_isUp && CheckLinks is not null ? await CheckLinks(catalog, ct) : []);
-        if (_isUp && options.Bucket is not null && CheckCache is not null)
+        if (options.CoordinatorAddress.Length > 0)
+        {
+            _isUp = true; // The coordinator has just served the metadata.
+        }
+    }
+
+    /// <summary>Checks the links, caches and recall of a running deployment.</summary>
+    /// <returns>The faults that its nodes report.</returns>
+    private async Task<List<FaultReport>> AskNodesAsync(CatalogSnapshot catalog, CancellationToken ct)
+    {
+        if (CheckLinks is not null)
+        {
+            _findings.AddRange(await CheckLinks(catalog, ct));
+        }
+
+        if (options.Bucket is not null && CheckCache is not null)
         {
             foreach (var node in catalog.Sessions.Values.Where(s => s.Role == NodeSession.QueryNode).OrderBy(s => s.NodeId))
             {
@@ -171,35 +241,44 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             }
         }
 
-        if (_isUp && CheckRecall is not null && catalog.Collections.Values.Any(c => c.IsLoaded))
+        if (CheckRecall is not null && catalog.Collections.Values.Any(c => c.IsLoaded))
         {
             _findings.AddRange(await CheckRecall(catalog, ct));
         }
 
-        var reported = _isUp && AskForFaults is not null ? await AskForFaults(catalog, Add, ct) : [];
-        _findings.AddRange(catalog.Faults(reported).Select(Describe));
-        Add(NodeFindings.OfFiles(catalog, _isUp));
+        if (AskForFaults is null)
+        {
+            return [];
+        }
 
-        // The logs are compared with the catalog, so both must come from one revision: a channel may have moved since it was read.
-        var logs = await deployment.Logs.InspectAllAsync(known, ct).ToListAsync(ct);
-        _findings.AddRange(LogStoreFindings.Of(
-            await deployment.LogStores.ListAsync(ct), logs, options.Woodpecker.IsReplicated ? options.Woodpecker.Replicas : 0));
+        return await AskForFaults(catalog, Add, ct);
+    }
+
+    private void LookAtAssignments(CatalogSnapshot catalog, List<LogInspection> logs)
+    {
         _findings.AddRange(ChannelFindings.Of(catalog, _isUp, logs.ToDictionary(l => l.Name, l => l.Epoch)));
         Add(ReplicaFindings.Of(catalog, _isUp));
-        _findings.AddRange(_isUp ? IdleNodeFindings.Of(catalog) : []);
-        _findings.AddRange(SubscriberFindings.Of(catalog, logs, time.GetUtcNow()));
-        _findings.AddRange(ErasureFindings.Of(catalog, time.GetUtcNow()));
-        foreach (var log in logs)
+        if (_isUp)
         {
-            _findings.AddRange(
-                log.Problems.Select(p => HealthFinding.Problem($"log {log.Name}", p, "intact files", "run minimilvus verify")));
-            if (!log.IsDeleted)
-            {
-                Add(options.Bucket is not null ? CompactionFindings.Of(log, options.Woodpecker) : null);
-                Add(GcFindings.Of(log, options.Woodpecker, _isUp, time.GetUtcNow()));
-                _findings.Add(TruncationFindings.Of(log, catalog, known, _isUp, options.Backlog));
-            }
+            _findings.AddRange(IdleNodeFindings.Of(catalog));
         }
+    }
+
+    private void LookAtLog(LogInspection log, CatalogSnapshot catalog, MetaRange known)
+    {
+        _findings.AddRange(log.Problems.Select(p => HealthFinding.Problem($"log {log.Name}", p, "intact files", "run minimilvus verify")));
+        if (log.IsDeleted)
+        {
+            return;
+        }
+
+        if (options.Bucket is not null)
+        {
+            Add(CompactionFindings.Of(log, options.Woodpecker));
+        }
+
+        Add(GcFindings.Of(log, options.Woodpecker, _isUp, time.GetUtcNow()));
+        _findings.Add(TruncationFindings.Of(log, catalog, known, _isUp, options.Backlog));
     }
 
     private HealthFinding Describe(FaultReport fault)
@@ -226,8 +305,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
 
     private async Task LookAtNodesAsync(CatalogSnapshot catalog, CancellationToken ct)
     {
-        // Sessions outlive the coordinator that granted them.
-        foreach (var node in catalog.Sessions.Values.Where(s => _isUp && s.Address.Length > 0).OrderBy(s => s.NodeId))
+        foreach (var node in catalog.Sessions.Values.Where(s => s.Address.Length > 0).OrderBy(s => s.NodeId))
         {
             var what = $"node {node.NodeId} ({node.Role})";
             var began = time.GetTimestamp();
