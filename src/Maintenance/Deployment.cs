@@ -42,11 +42,11 @@ public sealed class Deployment : IDisposable
 
         LogStores = new StoreDirectory(StoresAsync, connections.ConnectLogStore, time);
         Logs = new LogInspector(
-            s3 is null ? folder : null, Store, LogStores, metadata.ReadAsync, options.Woodpecker, time, MetadataView.ConsumedOf);
+            s3 is null ? folder : null, Store, LogStores, metadata.ReadAsync, options.Woodpecker, time, LogConsumers.ConsumedOf);
         Age = new MetadataAge(Name, Store, s3 is null ? folder : null, Logs, metadata.ReadAsync);
         var local = s3 is null ? folder : null;
         _sourceOf = read => new(read, Store, local, known =>
-            new LogInspector(local, Store, LogStores, _ => new(known), options.Woodpecker, time, MetadataView.ConsumedOf));
+            new LogInspector(local, Store, LogStores, _ => new(known), options.Woodpecker, time, LogConsumers.ConsumedOf));
     }
 
     /// <summary>Where log and segments lie, for messages.</summary>

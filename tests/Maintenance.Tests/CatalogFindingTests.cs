@@ -199,8 +199,8 @@ public sealed class CatalogFindingTests
     public void Checkpoints_of_a_log_say_how_far_it_was_confirmed()
     {
         var known = new MetaRange([Checkpoint(2, 7), Entry("checkpoints/other_9v0", "{ damaged"u8.ToArray())], 1);
-        Assert.Equal(new LogPosition(2, 7), MetadataView.ConsumedOf(known, Log));
-        Assert.Equal(LogPosition.Beginning, MetadataView.ConsumedOf(known, "other"));
+        Assert.Equal(new LogPosition(2, 7), LogConsumers.ConsumedOf(known, Log));
+        Assert.Equal(LogPosition.Beginning, LogConsumers.ConsumedOf(known, "other"));
     }
 
     [Fact]

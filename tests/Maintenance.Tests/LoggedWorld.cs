@@ -70,7 +70,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
     public Func<int, Task> AfterLook { get; set; } = _ => Task.CompletedTask;
 
     public LogInspector Inspector => _isLocal
-        ? new LogInspector(new ReadOnlyDisk(new RealDisk(_folder.Path)), MetadataAsync, MetadataView.ConsumedOf)
+        ? new LogInspector(new ReadOnlyDisk(new RealDisk(_folder.Path)), MetadataAsync, LogConsumers.ConsumedOf)
         : new LogInspector(_bucket, MetadataAsync, Options, TimeProvider.System);
 
     public IObjectStore Objects => _objects!;

@@ -38,7 +38,7 @@ internal sealed class Takeover(IMetaStore meta, StoreOpener stores, CommandConte
         var engine = (WoodpeckerEngine)await stores.OpenLogAsync(
             meta, objects, logStores, new MemoryBudget(LogMemoryBytes), NullLogger.Instance, ct);
         var known = await meta.RangeAsync("", ct);
-        engine.ObserveConsumers(log => MetadataView.ConsumedOf(known, log));
+        engine.ObserveConsumers(log => LogConsumers.ConsumedOf(known, log));
         foreach (var log in (await engine.ListAsync(ct)).Where(log => name is null || log == name))
         {
             await engine.TakeOverAsync(log, await RaiseTermAsync(new PChannel(log), known, ct), ct);

@@ -155,7 +155,7 @@ internal sealed class FolderCopy(IDisk folder, IObjectStore files, IObjectStore 
     private static bool StartsWithAny(string key, params string[] prefixes) =>
         Array.Exists(prefixes, prefix => key.StartsWith(prefix, StringComparison.Ordinal));
 
-    private LogInspector InspectorOf(MetaRange metadata) => new(new ReadOnlyDisk(folder), _ => new(metadata), MetadataView.ConsumedOf);
+    private LogInspector InspectorOf(MetaRange metadata) => new(new ReadOnlyDisk(folder), _ => new(metadata), LogConsumers.ConsumedOf);
 
     private async IAsyncEnumerable<(string Key, ReadOnlyMemory<byte> Content)> ReadAsync(
         List<ObjectInfo> listed, MetaRange metadata, SealedCopies copies, [EnumeratorCancellation] CancellationToken ct)

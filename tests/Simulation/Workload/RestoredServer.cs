@@ -1,5 +1,6 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
@@ -131,7 +132,7 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
         var (objects, time) = (world.Objects, world.Director.Time);
         var journal = new BucketJournal(objects, BucketJournal.ServerPrefix, time);
         var source = new RepairSource(await journal.RangeAsync("", default), objects, Folder: null,
-            known => new LogInspector(objects, _ => new(known), world.Options.Woodpecker, time, Maintenance.MetadataView.ConsumedOf));
+            known => new LogInspector(objects, _ => new(known), world.Options.Woodpecker, time, LogConsumers.ConsumedOf));
         var marks = await ProgressMark.ListAsync(objects, [], default);
         Require(ProgressMark.FindUnreached(marks, ProgressMark.In(source.Metadata)) is not null, "the server fails without a late mark");
         var steps = await new MetadataRepair(source).PlanAsync(default);
@@ -161,7 +162,7 @@ internal sealed class RestoredServer(SimWorld world, Moment moment)
 
         async Task<RepairSource> ReadAsync() => new(
             await EmbeddedMetaReader.ReadAsync(disk, "meta", default) ?? throw new InvalidDataException("no metadata"), objects, disk,
-            known => new LogInspector(disk, _ => new(known), Maintenance.MetadataView.ConsumedOf));
+            known => new LogInspector(disk, _ => new(known), LogConsumers.ConsumedOf));
 
         async Task ApplyAsync(List<RepairStep> steps)
         {

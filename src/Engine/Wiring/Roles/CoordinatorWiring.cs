@@ -76,7 +76,7 @@ internal sealed record CoordinatorWiring(ICoordinator Client, IChannelAssigner A
         var folder = options.StorageType == StorageType.Remote ? null : new ReadOnlyDisk(folders.Open(options.DataFolder));
         var objects = folder is null ? node.Files : LocalObjectStore.View(folder, "objects");
         return new(
-            new LogInspector(folder, objects, node.Data.LogStores, MetadataAsync, options.Woodpecker, node.Time, MetadataView.ConsumedOf),
+            new LogInspector(folder, objects, node.Data.LogStores, MetadataAsync, options.Woodpecker, node.Time, LogConsumers.ConsumedOf),
             new ObjectCheck(objects, MetadataAsync));
 
         async ValueTask<MetaRange?> MetadataAsync(CancellationToken ct) => await node.Stores.Meta.RangeAsync("", ct);
