@@ -4,7 +4,7 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Engine;
 
-/// <summary>Log messages of the host: 1000-1099; the scrub's are in Maintenance.</summary>
+/// <summary>Log messages of the host: 1000-1099.</summary>
 internal static partial class Log
 {
     [LoggerMessage(1000, LogLevel.Critical, "{Role} failed; stopping all roles of this process")]
@@ -15,6 +15,15 @@ internal static partial class Log
 
     [LoggerMessage(1002, LogLevel.Information, "stopped")]
     public static partial void Stopped(ILogger logger);
+
+    [LoggerMessage(1003, LogLevel.Error, "scrub: damaged: {Problem}")]
+    public static partial void Damaged(ILogger logger, string problem);
+
+    [LoggerMessage(1004, LogLevel.Information, "scrub: {Blocks} blocks and {Objects} objects read, {Damaged} damaged")]
+    public static partial void Scrubbed(ILogger logger, long blocks, long objects, int damaged);
+
+    [LoggerMessage(1005, LogLevel.Warning, "scrub: this round ended early: {Reason}")]
+    public static partial void ScrubEndedEarly(ILogger logger, string reason);
 
     [LoggerMessage(1008, LogLevel.Error, "{Method} failed")]
     public static partial void CallFailed(ILogger logger, string method, Exception reason);

@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Maintenance.Repair;
-using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;

@@ -1,7 +1,7 @@
 using System.Diagnostics.Tracing;
 using Grpc.Core;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host.Cli;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -1,8 +1,8 @@
 using MiniMilvus.Contracts.Wire.Common;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Checksums;

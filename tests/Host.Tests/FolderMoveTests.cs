@@ -2,6 +2,7 @@ using System.Text.Json;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;

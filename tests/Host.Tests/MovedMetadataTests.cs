@@ -1,6 +1,7 @@
 using System.Buffers;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;

@@ -2,9 +2,9 @@ using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 using MsgBase = MiniMilvus.Contracts.Wire.Common.MsgBase;
 using Status = MiniMilvus.Contracts.Wire.Common.Status;
 

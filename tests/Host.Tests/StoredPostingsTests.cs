@@ -1,6 +1,6 @@
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Tests;
 

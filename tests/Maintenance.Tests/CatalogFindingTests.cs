@@ -5,7 +5,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Maintenance;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;

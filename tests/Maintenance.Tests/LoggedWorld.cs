@@ -8,6 +8,7 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Maintenance.Verifying;

@@ -1,8 +1,8 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Repair;
-using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Objects;

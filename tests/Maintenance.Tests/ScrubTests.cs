@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
-using MiniMilvus.Maintenance.Verifying;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;

@@ -28,10 +28,10 @@ public sealed class ReferenceTests
         ["Proxy"] = ["Core", "Contracts", "Storage", "Segments", "Analysis", "Import"],
         ["Import"] = ["Core", "Contracts"],
         ["Client"] = ["Core", "Contracts"],
-        ["Maintenance"] = ["Core", "Contracts", "Storage", "Segments", "Analysis", "Woodpecker"],
         ["Engine"] = ["Core", "Contracts", "Storage", "Segments", "Index", "Woodpecker", "Coordinator", "Proxy", "StreamingNode",
-            "QueryNode", "DataNode", "Maintenance", "Analysis", "Transport", "LiveView", "Import"],
-        ["Host"] = ["Engine"],
+            "QueryNode", "DataNode", "Analysis", "Transport", "LiveView", "Import"],
+        ["Maintenance"] = ["Engine"],
+        ["Host"] = ["Engine", "Maintenance"],
         ["VectorData"] = ["Client"],
         ["Embedded"] = ["Client", "Languages", "Woodpecker", "Engine", "Host"],
     };

@@ -6,7 +6,6 @@ using System.Text;
 using Grpc.Core;
 using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Segments.Backups;

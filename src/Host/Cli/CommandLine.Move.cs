@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Configuration;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Moving;
 
 namespace MiniMilvus.Host.Cli;
 

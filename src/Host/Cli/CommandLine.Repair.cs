@@ -1,6 +1,6 @@
 using System.CommandLine;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.Repair;
 
 namespace MiniMilvus.Host.Cli;

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Cli;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Cli;
 

@@ -1,5 +1,5 @@
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host.Security;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Cli;
 

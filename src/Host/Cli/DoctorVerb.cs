@@ -1,6 +1,6 @@
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Index.Quantized.Kernels;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.Doctor;
 
 namespace MiniMilvus.Host.Cli;

@@ -3,8 +3,8 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Engine;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Maintenance;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
 

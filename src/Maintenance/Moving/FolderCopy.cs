@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;

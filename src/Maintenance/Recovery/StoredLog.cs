@@ -1,6 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Messages;
-using MiniMilvus.Maintenance.Verifying;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
 

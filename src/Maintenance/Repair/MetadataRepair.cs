@@ -2,7 +2,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Maintenance.Verifying;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;

@@ -3,6 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Segments.Compaction;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;

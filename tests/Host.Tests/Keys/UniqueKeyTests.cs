@@ -1,6 +1,6 @@
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Tests.Subscriptions;
+using MiniMilvus.Maintenance.Commands;
 using static MiniMilvus.Host.Tests.Keys.KeyedCollection;
 
 namespace MiniMilvus.Host.Tests.Keys;

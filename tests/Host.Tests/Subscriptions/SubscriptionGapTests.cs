@@ -1,5 +1,6 @@
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Storage.Meta;
 using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 

@@ -1,9 +1,9 @@
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.Scheduling;

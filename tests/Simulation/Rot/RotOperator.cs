@@ -1,8 +1,8 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Simulation.World;
 using MiniMilvus.Storage.Objects;

@@ -1,5 +1,5 @@
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Simulation.World;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;

@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
+using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Simulation.World;
 
 namespace MiniMilvus.Simulation.Rot;

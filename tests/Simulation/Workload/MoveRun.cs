@@ -1,7 +1,7 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
+using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.Scheduling;

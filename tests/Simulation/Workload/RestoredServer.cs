@@ -1,6 +1,6 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Maintenance;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;

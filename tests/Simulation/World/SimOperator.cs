@@ -1,5 +1,5 @@
-using MiniMilvus.Engine.Commands;
 using MiniMilvus.Host;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Scheduling;
 

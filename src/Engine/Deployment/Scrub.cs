@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using MiniMilvus.Core.Errors;
 
-namespace MiniMilvus.Maintenance.Verifying;
+namespace MiniMilvus.Engine.Deployment;
 
 /// <summary>
 /// Runs a <see cref="Verification"/> now and then, at a pace that leaves the disk to others. Damage is logged, each once, and counted in

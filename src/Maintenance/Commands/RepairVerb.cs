@@ -1,8 +1,9 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Maintenance.Repair;
 
-namespace MiniMilvus.Engine.Commands;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>
 /// <c>minimilvus repair log</c>: says which entries of damaged logs are lost and, when that is accepted, gives them up, so that the logs

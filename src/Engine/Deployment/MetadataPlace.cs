@@ -4,7 +4,7 @@ using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.Progress;
 
-namespace MiniMilvus.Maintenance;
+namespace MiniMilvus.Engine.Deployment;
 
 /// <summary>
 /// Finds the metadata of a deployment that has a bucket, if no setting names a store. The folder comes first, because earlier releases

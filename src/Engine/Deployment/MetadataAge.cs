@@ -8,7 +8,7 @@ using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.Progress;
 using MiniMilvus.Woodpecker.Inspection;
 
-namespace MiniMilvus.Maintenance.Verifying;
+namespace MiniMilvus.Engine.Deployment;
 
 /// <summary>
 /// Detects metadata that is lost, older than the stored data, or that of another deployment (D2). It only reads, and may run beside a

@@ -6,7 +6,7 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
 
-namespace MiniMilvus.Maintenance.Verifying;
+namespace MiniMilvus.Engine.Deployment;
 
 /// <summary>What a replay comes to: a message, or a place where it begins anew.</summary>
 /// <param name="Message">With the tick of its commit; null at a beginning.</param>

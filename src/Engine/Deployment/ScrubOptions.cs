@@ -1,4 +1,4 @@
-namespace MiniMilvus.Maintenance.Verifying;
+namespace MiniMilvus.Engine.Deployment;
 
 /// <summary>
 /// The scrub in the background: what <c>minimilvus verify</c> reads, read again and again, so that damage is heard of before somebody needs

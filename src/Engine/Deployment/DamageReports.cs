@@ -3,7 +3,7 @@ using MiniMilvus.Core.Query;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 
-namespace MiniMilvus.Maintenance.Verifying;
+namespace MiniMilvus.Engine.Deployment;
 
 /// <summary>
 /// Tells the coordinator of objects that were found damaged, so that the data node writes them again, from the log or as a new index, while

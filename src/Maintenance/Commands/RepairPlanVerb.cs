@@ -1,8 +1,9 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Maintenance.Repair;
 
-namespace MiniMilvus.Engine.Commands;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>Prints a repair plan, and applies it if the operator has accepted all that it needs.</summary>
 /// <param name="AcceptsOldMetadata">Whether the plan is valid for metadata that is older than its data.</param>

@@ -1,4 +1,4 @@
-namespace MiniMilvus.Maintenance.Verifying;
+namespace MiniMilvus.Engine.Deployment;
 
 /// <summary>One thing that was read. <paramref name="Problem"/> is null when it verifies.</summary>
 /// <param name="Key">Of an object; null for what belongs to the log.</param>

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using MiniMilvus.Segments;
 using MiniMilvus.Woodpecker.Inspection;
 
-namespace MiniMilvus.Maintenance.Verifying;
+namespace MiniMilvus.Engine.Deployment;
 
 /// <summary>
 /// Reads every block of every log and every object of segments and deletes, beside their owner or without it, and changes nothing.

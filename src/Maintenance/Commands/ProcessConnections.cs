@@ -1,10 +1,9 @@
 using MiniMilvus.Engine.ClusterView;
-using MiniMilvus.Maintenance;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Transport;
 using MiniMilvus.Woodpecker.LogStore;
 
-namespace MiniMilvus.Engine.Commands;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>Over gRPC, for the verbs that look at a deployment.</summary>
 internal sealed class ProcessConnections(Connections connections, TimeProvider time) : IProcessConnections, IDisposable

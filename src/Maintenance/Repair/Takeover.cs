@@ -2,16 +2,16 @@ using System.Buffers.Binary;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Memory;
-using MiniMilvus.Engine.Commands;
-using MiniMilvus.Maintenance;
-using MiniMilvus.Maintenance.Repair;
+using MiniMilvus.Engine.Deployment;
+using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.Quorum;
 
-namespace MiniMilvus.Engine.Wiring;
+namespace MiniMilvus.Maintenance.Repair;
 
 // Any node may still be running when an operator repairs or moves a deployment, and no session proves whether it is. A command therefore
 // takes over as the successors of the nodes would, before it plans (D11):

@@ -1,16 +1,16 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
-using MiniMilvus.Engine.Commands;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
-using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.Progress;
 
-namespace MiniMilvus.Engine.Wiring;
+namespace MiniMilvus.Maintenance.Moving;
 
 /// <summary>Opens the stores for a move or a repair as a coordinator does, which excludes a server.</summary>
 internal sealed class MetadataStores(HostOptions options, CommandContext command, OwnedResources resources) : IMetadataStores

@@ -5,7 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
-namespace MiniMilvus.Maintenance;
+namespace MiniMilvus.Engine.Deployment;
 
 internal static class LogConsumers
 {

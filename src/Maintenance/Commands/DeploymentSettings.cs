@@ -1,9 +1,8 @@
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
-using MiniMilvus.Maintenance;
 
-namespace MiniMilvus.Engine.Commands;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>The settings of a server, as the verbs need them that look at its deployment.</summary>
 internal static class DeploymentSettings

@@ -1,9 +1,8 @@
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
-using MiniMilvus.Maintenance;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Engine.Commands;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>The settings, output and surroundings of an operator's command. The simulation replaces the surroundings.</summary>
 internal sealed record CommandContext(HostOptions Options, TextWriter Output)

@@ -1,13 +1,13 @@
 using System.Globalization;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Host;
-using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 
-namespace MiniMilvus.Engine.Commands;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>
 /// <c>minimilvus verify</c>: reads every block, every object and every record, says what is damaged, and what of the sealed segments
