@@ -10,6 +10,7 @@ using MiniMilvus.Host.Cluster;
 using MiniMilvus.Host.Http;
 using MiniMilvus.LiveView;
 using MiniMilvus.LiveView.Cluster;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Tests;
 
@@ -55,7 +56,8 @@ public sealed class ClusterPageTests : IDisposable
 
         // The manual clock keeps the command's deadline from expiring on a slow machine.
         using var output = new StringWriter();
-        await InspectClusterVerb.RunAsync(new HostOptions { CoordinatorAddress = server.GrpcAddress }, json: false, output, _time, default);
+        var command = new CommandContext(new() { CoordinatorAddress = server.GrpcAddress }, output) { Platform = new() { Time = _time } };
+        await InspectClusterVerb.RunAsync(command, json: false, askSupervisor: () => throw new InvalidOperationException());
         Assert.StartsWith($"leader: coordinator at {server.GrpcAddress}", output.ToString(), StringComparison.Ordinal);
         Assert.Matches(@"by-dev-rootcoord-dml_0 +streamingnode \d+ +1 +open ", output.ToString());
         Assert.Matches(@"dml_0_\d+v0 +books +querynode \d+ +ready", output.ToString());
@@ -67,7 +69,7 @@ public sealed class ClusterPageTests : IDisposable
     public async Task Command_without_a_cluster_says_how_to_name_one()
     {
         var error = await Assert.ThrowsAsync<MiniMilvusException>(() =>
-            InspectClusterVerb.RunAsync(new HostOptions { DataFolder = _folder.Path }, json: false, TextWriter.Null, _time, default));
+            new ClusterVerbs(new(_folder.Path), TextWriter.Null, _time).InspectAsync(default));
 
         Assert.Contains("pass --address HOST:PORT", error.Message, StringComparison.Ordinal);
     }

@@ -268,7 +268,7 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
 
         using var output = new StringWriter();
 
-        Assert.Equal(1, await BackupVerb.BackupAllAsync(TestHost.In(_source.Folder), Backup, output, TimeProvider.System, default));
+        Assert.Equal(1, await BackupVerb.BackupAllAsync(new(TestHost.In(_source.Folder), output), Backup, default));
 
         Assert.Contains("INCOMPLETE collection 'books' of database 'shop': up to", output.ToString(), StringComparison.Ordinal);
         foreach (var request in new[] { Resume with { IsCheck = true }, new($"{Backup}/collections/{id}", "", null, null, true), Resume })
@@ -327,7 +327,7 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
     private async Task<string> BackUpAsync()
     {
         using var output = new StringWriter();
-        Assert.Equal(0, await BackupVerb.BackupAllAsync(TestHost.In(_source.Folder), Backup, output, TimeProvider.System, default));
+        Assert.Equal(0, await BackupVerb.BackupAllAsync(new(TestHost.In(_source.Folder), output), Backup, default));
         return output.ToString();
     }
 

@@ -118,7 +118,7 @@ public sealed class DerivedDamageTests : IAsyncLifetime
     private async Task BackUpAsync()
     {
         var request = new BackupRequest("default", "docs", _backup.Path, At: null);
-        Assert.Equal(0, await BackupVerb.BackupAsync(Options, request, TextWriter.Null, TimeProvider.System, default));
+        Assert.Equal(0, await BackupVerb.BackupAsync(new(Options, TextWriter.Null), request, default));
     }
 
     private async Task RestoreAsync()

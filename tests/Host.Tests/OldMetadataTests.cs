@@ -44,7 +44,7 @@ public sealed class OldMetadataTests : IDisposable
         await AssertRejectedAsync(MiniMilvusServer.StartAsync(Options, ServerHooks.None, default), reason);
         await AssertRejectedAsync(RepairVerb.RunAsync(new(Options, TextWriter.Null), null, true, default), reason);
         using StringWriter doctor = new(), verify = new();
-        Assert.Equal(1, await DoctorVerb.RunAsync(Options, json: true, doctor, TimeProvider.System, default));
+        Assert.Equal(1, await DoctorVerb.RunAsync(new(Options, doctor), json: true, default));
         Assert.Equal(1, await VerifyVerb.RunAsync(new(Options, verify), againstLog: false, default));
         Assert.All([doctor, verify], output => Assert.Contains(reason, output.ToString(), StringComparison.Ordinal));
         Assert.Equal(before, DataFiles());

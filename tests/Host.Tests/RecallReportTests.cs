@@ -41,7 +41,7 @@ public sealed class RecallReportTests : IDisposable
             await _http.GetStringAsync($"http://{server.HttpAddress}/metrics"), StringComparison.Ordinal);
         using var output = new StringWriter();
         options = options with { HttpPort = IPEndPoint.Parse(server.HttpAddress).Port };
-        await DoctorVerb.RunAsync(options, json: false, output, TimeProvider.System, default);
+        await DoctorVerb.RunAsync(new(options, output), json: false, default);
         Assert.Matches(@"ok +recall of books\.vector +1\.000 ", output.ToString());
 
         async Task PostAsync(string route, string body)

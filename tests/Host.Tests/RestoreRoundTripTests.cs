@@ -146,8 +146,8 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
         return await RestoreAsync();
     }
 
-    private Task<int> BackUpAsync(string name) => BackupVerb.BackupAsync(new HostOptions { DataFolder = server.Folder },
-        new BackupRequest("default", name, _folder.Path, null), TextWriter.Null, TimeProvider.System, default);
+    private Task<int> BackUpAsync(string name) => BackupVerb.BackupAsync(new(new HostOptions { DataFolder = server.Folder }, TextWriter.Null),
+        new BackupRequest("default", name, _folder.Path, null), default);
 
     private async Task<string> RestoreAsync(string? database = null)
     {

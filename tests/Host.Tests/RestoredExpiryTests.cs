@@ -102,7 +102,7 @@ public sealed class RestoredExpiryTests(RestServer server) : IClassFixture<RestS
     private async Task<string> BackUpAsync(string name)
     {
         var request = new BackupRequest("default", name, Path.Combine(_folder.Path, name), At: null);
-        Assert.Equal(0, await BackupVerb.BackupAsync(TestHost.In(server.Folder), request, TextWriter.Null, TimeProvider.System, default));
+        Assert.Equal(0, await BackupVerb.BackupAsync(new(TestHost.In(server.Folder), TextWriter.Null), request, default));
         return request.To;
     }
 

@@ -160,7 +160,7 @@ public sealed class RowHistoryVerbTests(RestServer server) : IClassFixture<RestS
     {
         using var output = new StringWriter();
         var request = new RowHistoryRequest(database, collection, key);
-        Assert.Equal(0, await RowHistoryVerb.RunAsync(TestHost.In(server.Folder), request, output, TimeProvider.System, default));
+        Assert.Equal(0, await RowHistoryVerb.RunAsync(new(TestHost.In(server.Folder), output), request, default));
         return output.ToString().Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries);
     }
 }

@@ -60,7 +60,7 @@ public sealed class SnapshotServerTests(RestServer server) : IClassFixture<RestS
         Assert.True(await VerifyVerb.RunAsync(new(options, output), againstLog: true, default) == 0, output.ToString());
         Assert.Contains("inherited by forks", output.ToString());
         var backup = new BackupRequest("default", "undone", folder.Path, null);
-        await BackupVerb.BackupAsync(options, backup, output, TimeProvider.System, default);
+        await BackupVerb.BackupAsync(new(options, output), backup, default);
         var restore = new RestoreRequest(folder.Path, server.Http.BaseAddress!.Authority, null, "from_backup", IsCheck: false);
         await BackupVerb.RestoreAsync(restore, output, TimeProvider.System, default);
         folder.Delete();

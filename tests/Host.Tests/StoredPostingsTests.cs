@@ -27,7 +27,7 @@ public sealed class StoredPostingsTests(RestServer server) : IClassFixture<RestS
         using var output = new StringWriter();
         Assert.True(await VerifyVerb.RunAsync(new(options, output), againstLog: true, default) == 0, output.ToString());
         var backup = new BackupRequest("default", "fork", folder.Path, null);
-        await BackupVerb.BackupAsync(options, backup, output, TimeProvider.System, default);
+        await BackupVerb.BackupAsync(new(options, output), backup, default);
         var restore = new RestoreRequest(folder.Path, server.Http.BaseAddress!.Authority, null, "restored", IsCheck: false);
         await BackupVerb.RestoreAsync(restore, output, TimeProvider.System, default);
         folder.Delete();

@@ -8,6 +8,7 @@ using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Transport;
 
@@ -43,15 +44,14 @@ internal static class BackupVerb
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
 
-    public static async Task<int> BackupAsync(
-        HostOptions options, BackupRequest request, TextWriter output, TimeProvider time, CancellationToken ct)
+    public static async Task<int> BackupAsync(CommandContext command, BackupRequest request, CancellationToken ct)
     {
         var point = BackupPoint.Parse(request.At);
-        var command = Commands.Of(options, output);
+        var output = command.Output;
         using var connections = command.Connect();
         using var deployment = await command.OpenAsync(connections, ct);
         using var folder = await BackupFolder.CreateAsync(request.To, ct);
-        var run = new BackupRun(await BackupSource.OfAsync(deployment, ct), time);
+        var run = new BackupRun(await BackupSource.OfAsync(deployment, ct), command.Time);
         await run.RunAsync(catalog => [BackupJob.Find(catalog, (request.Database, request.Collection))], _ => new(folder.Store), point, ct);
         var manifest = run.Finished.Values.Single().Manifest;
         folder.Keep();
@@ -64,15 +64,15 @@ internal static class BackupVerb
         return await ConcludeAsync([], manifest.Gaps, output);
     }
 
-    public static async Task<int> BackupAllAsync(HostOptions options, string to, TextWriter output, TimeProvider time, CancellationToken ct)
+    public static async Task<int> BackupAllAsync(CommandContext command, string to, CancellationToken ct)
     {
-        var command = Commands.Of(options, output);
+        var output = command.Output;
         using var connections = command.Connect();
         using var deployment = await command.OpenAsync(connections, ct);
         using var folder = await BackupFolder.CreateAsync(to, ct);
         var (whole, _) = await DeploymentBackup.WriteAsync(
             deployment, folder.Store, id => folder.CreateStoreAsync(id, ct), manifest => output.WriteLineAsync(
-                $"backed up {Describe(manifest)} to {BackupFolder.PathOf(folder.Path, manifest.Collection.Id)}"), time, ct);
+                $"backed up {Describe(manifest)} to {BackupFolder.PathOf(folder.Path, manifest.Collection.Id)}"), command.Time, ct);
         folder.Keep();
         await output.WriteLineAsync($"backed up {Describe(whole)} to {folder.Path}");
         return await ConcludeAsync(whole.LeftOut, whole.Gaps, output);

@@ -27,15 +27,15 @@ internal static partial class CommandLine
         {
             var (name, point, within) = (parsed.GetValue(collection), parsed.GetValue(at), parsed.GetValue(database));
             return parsed.GetValue(all) ? (name ?? point ?? within) is null
-                    ? BackupVerb.BackupAllAsync(load(parsed).Options, parsed.GetValue(to)!, Console.Out, TimeProvider.System, ct)
+                    ? BackupVerb.BackupAllAsync(Commands.Of(load(parsed).Options, Console.Out), parsed.GetValue(to)!, ct)
                     : throw MiniMilvusException.Invalid("--all cannot be combined with a collection, --database or --at")
                 : BackupVerb.BackupAsync(
-                    load(parsed).Options,
+                    Commands.Of(load(parsed).Options, Console.Out),
                     new BackupRequest(
                         within ?? "default",
                         name ?? throw MiniMilvusException.Invalid("Required argument 'collection' missing; name one, or pass --all"),
                         parsed.GetValue(to)!, point),
-                    Console.Out, TimeProvider.System, ct);
+                    ct);
         }, Unreachable));
         return backup;
     }

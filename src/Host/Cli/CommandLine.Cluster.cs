@@ -93,9 +93,12 @@ internal static partial class CommandLine
             address, json,
         };
         cluster.TreatUnmatchedTokensAsErrors = false;
-        cluster.SetAction((parsed, ct) => GuardAsync(() => InspectClusterVerb.RunAsync(
-            WithCoordinator(load(parsed).Options, parsed.GetValue(address)), parsed.GetValue(json), Console.Out, TimeProvider.System, ct),
-            Unreachable));
+        cluster.SetAction((parsed, ct) => GuardAsync(() =>
+        {
+            var options = WithCoordinator(load(parsed).Options, parsed.GetValue(address));
+            var local = new ClusterVerbs(new(options.DataFolder), Console.Out, TimeProvider.System);
+            return InspectClusterVerb.RunAsync(Commands.Of(options, Console.Out), parsed.GetValue(json), () => local.InspectAsync(ct));
+        }, Unreachable));
         return cluster;
     }
 

@@ -41,11 +41,11 @@ internal static partial class CommandLine
             var row = RowRequestOf(parsed.GetValue(database), parsed.GetValue(collection), parsed.GetValue(key));
             if (row is null)
             {
-                return InspectVerb.RunAsync(load(parsed).Options, blocks, Console.Out, TimeProvider.System, ct);
+                return InspectVerb.RunAsync(Commands.Of(load(parsed).Options, Console.Out), blocks, ct);
             }
 
             return blocks is { Log: null, Segment: null, Entries: false, Hex: false }
-                ? RowHistoryVerb.RunAsync(load(parsed).Options, row, Console.Out, TimeProvider.System, ct)
+                ? RowHistoryVerb.RunAsync(Commands.Of(load(parsed).Options, Console.Out), row, ct)
                 : throw MiniMilvusException.Invalid("--key cannot be combined with the name of a log, --segment, --entries or --hex");
         }, Unreachable));
         return log;

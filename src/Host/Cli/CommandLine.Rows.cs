@@ -71,7 +71,7 @@ internal static partial class CommandLine
             await verb.ToStreamAsync(request, output, ct);
             return 0;
         }
-        catch (IOException e) when (StandardOutput.IsClosed(e))
+        catch (IOException e) when (ClosedPipe.IsCauseOf(e))
         {
             return 1; // A reader such as `head` has seen enough, so there is no message.
         }

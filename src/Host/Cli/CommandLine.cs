@@ -236,7 +236,7 @@ internal static partial class CommandLine
         };
         doctor.TreatUnmatchedTokensAsErrors = false;
         doctor.SetAction((parsed, ct) => GuardAsync(
-            () => DoctorVerb.RunAsync(load(parsed).Options, parsed.GetValue(json), Console.Out, TimeProvider.System, ct)));
+            () => DoctorVerb.RunAsync(Commands.Of(load(parsed).Options, Console.Out), parsed.GetValue(json), ct)));
         return doctor;
     }
 

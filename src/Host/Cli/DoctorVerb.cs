@@ -1,4 +1,3 @@
-using MiniMilvus.Host.Security;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.Doctor;
@@ -10,15 +9,16 @@ namespace MiniMilvus.Host.Cli;
 /// </summary>
 internal static class DoctorVerb
 {
-    public static async Task<int> RunAsync(HostOptions options, bool json, TextWriter output, TimeProvider time, CancellationToken ct)
+    public static async Task<int> RunAsync(CommandContext command, bool json, CancellationToken ct)
     {
-        using var connections = Commands.Of(options, output).Connect();
+        var (options, output) = command;
+        using var connections = command.Connect();
         InstructionSets.Choose(options.SimdType);
-        var check = new HealthCheck(DeploymentSettings.Of(options), connections, time)
+        var check = new HealthCheck(DeploymentSettings.Of(options), connections, command.Time)
         {
             CheckCache = new CacheCheck(options, connections.Peers).RunAsync,
             AskForFaults = new FaultCheck(options, connections.Peers).RunAsync,
-            CheckLinks = new LinkCheck(options, connections.Peers, time).RunAsync,
+            CheckLinks = new LinkCheck(options, connections.Peers, command.Time).RunAsync,
             CheckRecall = new RecallCheck(options, connections.Peers).RunAsync,
         };
         HealthFinding[] findings =

@@ -2,9 +2,8 @@ using System.Text;
 using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
-using MiniMilvus.Host.Cluster;
-using MiniMilvus.Host.Security;
 using MiniMilvus.LiveView.Cluster;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Transport;
 
 namespace MiniMilvus.Host.Cli;
@@ -13,11 +12,10 @@ namespace MiniMilvus.Host.Cli;
 internal static class InspectClusterVerb
 {
     /// <summary>Errors: Unavailable if no leader answers. The last known state, if any, is printed first.</summary>
-    public static async Task<int> RunAsync(HostOptions options, bool json, TextWriter output, TimeProvider time, CancellationToken ct)
+    public static async Task<int> RunAsync(CommandContext command, bool json, Func<Task<ClusterSnapshot>> askSupervisor)
     {
-        var snapshot = options.CoordinatorAddress.Length > 0
-            ? await AskLeaderAsync(options, time)
-            : await AskSupervisorAsync(options, time, ct);
+        var (options, output) = command;
+        var snapshot = options.CoordinatorAddress.Length > 0 ? await AskLeaderAsync(command) : await askSupervisor();
         if (json)
         {
             await output.WriteLineAsync(Encoding.UTF8.GetString(snapshot.ToJson()));
@@ -30,23 +28,14 @@ internal static class InspectClusterVerb
         return snapshot.Leader is not null ? 0 : throw MiniMilvusException.Unavailable($"no leader answers: {snapshot.Error}");
     }
 
-    private static async Task<ClusterSnapshot> AskLeaderAsync(HostOptions options, TimeProvider time)
+    private static async Task<ClusterSnapshot> AskLeaderAsync(CommandContext command)
     {
-        using var connections = Connections.ToRoles(options.RoleSecret, RoleTls.Load(options, time));
+        var (options, time) = (command.Options, command.Time);
+        using var connections = Connections.ToRoles(options.RoleSecret, command.Tls);
 
         // The command asks only once, and its timeout includes compiling the gRPC client in a new process.
         var client = new ClusterClient(connections, time) { DescribeTimeout = TimeSpan.FromSeconds(10) };
         var peers = new AnyPortClient(client, ClientToken.FromEnvironment(), time);
         return await new RemoteView(() => options.CoordinatorAddress, peers, time).TakeAsync();
-    }
-
-    private static async Task<ClusterSnapshot> AskSupervisorAsync(HostOptions options, TimeProvider time, CancellationToken ct)
-    {
-        var folder = new ClusterFolder(options.DataFolder);
-        return File.Exists(folder.SocketFile)
-            ? (await ControlSocket.SendAsync(folder, new(ControlVerb.Inspect), time, ct)).Snapshot
-                ?? throw MiniMilvusException.Unavailable($"the cluster in {folder.Data} was started by an older version")
-            : throw MiniMilvusException.Unavailable(
-                $"no cluster is running in {folder.Data}; pass --address HOST:PORT, or the --data of `minimilvus cluster up`");
     }
 }

@@ -19,11 +19,11 @@ internal sealed record InspectRequest(string? Log, long? Segment, bool Entries, 
 /// </summary>
 internal static class InspectVerb
 {
-    public static async Task<int> RunAsync(
-        HostOptions options, InspectRequest request, TextWriter output, TimeProvider time, CancellationToken ct)
+    public static async Task<int> RunAsync(CommandContext command, InspectRequest request, CancellationToken ct)
     {
-        using var connections = Commands.Of(options, output).Connect();
-        using var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, output, time, ct);
+        var output = command.Output;
+        using var connections = command.Connect();
+        using var deployment = await command.OpenAsync(connections, ct, isDiagnosis: true);
         return request.Log is { } name
             ? await ShowAsync(deployment.Logs, await deployment.Logs.InspectAsync(name, ct), request, output, ct)
             : await ListAsync(deployment, output, ct);

@@ -5,6 +5,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.History;
 
 namespace MiniMilvus.Host.Cli;
@@ -14,17 +15,15 @@ internal sealed record RowHistoryRequest(string Database, string Collection, str
 /// <summary><c>minimilvus inspect log --collection C --key K</c>: prints the history of a row. Exits with 1 if it meets damage.</summary>
 internal static partial class RowHistoryVerb
 {
-    public static async Task<int> RunAsync(
-        HostOptions options, RowHistoryRequest request, TextWriter output, TimeProvider time, CancellationToken ct)
+    public static async Task<int> RunAsync(CommandContext command, RowHistoryRequest request, CancellationToken ct)
     {
-        var command = Commands.Of(options, output);
         using var connections = command.Connect();
         using var deployment = await command.OpenAsync(connections, ct);
-        var reader = new RowHistoryReader(await BackupSource.OfAsync(deployment, ct), time);
+        var reader = new RowHistoryReader(await BackupSource.OfAsync(deployment, ct), command.Time);
         var history = await reader.ReadAsync(request.Database, request.Collection, request.Key, ct);
         foreach (var line in Lines(history))
         {
-            await output.WriteLineAsync(line);
+            await command.Output.WriteLineAsync(line);
         }
 
         return history.Damage.Count > 0 ? 1 : 0;

@@ -3,8 +3,6 @@ namespace MiniMilvus.Host.Cli;
 /// <summary>Standard output for commands that must notice when their reader has exited.</summary>
 internal static class StandardOutput
 {
-    private const int BrokenPipe = 32; // EPIPE
-
     /// <summary>The console's stream ignores a closed pipe, whereas a file stream reports it.</summary>
     public static Stream Open()
     {
@@ -21,6 +19,4 @@ internal static class StandardOutput
 
         return Console.OpenStandardOutput();
     }
-
-    public static bool IsClosed(Exception error) => error is IOException { HResult: BrokenPipe };
 }

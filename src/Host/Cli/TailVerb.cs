@@ -18,7 +18,7 @@ internal sealed class TailVerb(CallInvoker server, string address, Stream output
         {
             await new EventStream(Subscribe, address, errors, time).ReadAsync(PrintAsync, ct);
         }
-        catch (Exception e) when (ct.IsCancellationRequested || StandardOutput.IsClosed(e))
+        catch (Exception e) when (ct.IsCancellationRequested || ClosedPipe.IsCauseOf(e))
         {
             // Both are the normal way to stop.
         }

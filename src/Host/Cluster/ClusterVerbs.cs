@@ -2,12 +2,13 @@ using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.Host.Security;
+using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Storage;
 using MiniMilvus.Transport;
 
 namespace MiniMilvus.Host.Cluster;
 
-/// <summary>The <c>minimilvus cluster</c> commands. Each returns its exit code.</summary>
+/// <summary>The <c>minimilvus cluster</c> commands.</summary>
 /// <param name="output">Must be thread-safe.</param>
 internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, TimeProvider time)
 {
@@ -52,6 +53,15 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
         // The socket stays open during the shutdown, so that `status` and `down` do not report a stopped cluster too early.
         await supervisor.DisposeAsync();
         return 0;
+    }
+
+    public async Task<ClusterSnapshot> InspectAsync(CancellationToken ct)
+    {
+        return File.Exists(folder.SocketFile)
+            ? (await ControlSocket.SendAsync(folder, new(ControlVerb.Inspect), time, ct)).Snapshot
+                ?? throw MiniMilvusException.Unavailable($"the cluster in {folder.Data} was started by an older version")
+            : throw MiniMilvusException.Unavailable(
+                $"no cluster is running in {folder.Data}; pass --address HOST:PORT, or the --data of `minimilvus cluster up`");
     }
 
     public async Task<int> StatusAsync(CancellationToken ct)

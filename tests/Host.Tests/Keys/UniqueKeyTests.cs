@@ -125,8 +125,8 @@ public sealed class UniqueKeyTests(SubscriptionServer server) : IClassFixture<Su
         Assert.All(snapshot, change => Assert.Distinct(EventReader.Lines([change]).Select(line => line.Split('=')[0])));
 
         var backup = new TemporaryFolder();
-        Assert.Equal(0, await BackupVerb.BackupAsync(new HostOptions { DataFolder = server.Folder },
-            new BackupRequest("default", rows.Name, backup.Path, null), TextWriter.Null, TimeProvider.System, default));
+        Assert.Equal(0, await BackupVerb.BackupAsync(new(new HostOptions { DataFolder = server.Folder }, TextWriter.Null),
+            new BackupRequest("default", rows.Name, backup.Path, null), default));
         var request = new RestoreRequest(backup.Path, $"{server.Server.GrpcAddress}", null, "restored", IsCheck: false);
         Assert.Equal(0, await BackupVerb.RestoreAsync(request, TextWriter.Null, TimeProvider.System, default));
         backup.Delete();
