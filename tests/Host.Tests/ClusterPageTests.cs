@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Cluster;
 using MiniMilvus.Host.Http;
 using MiniMilvus.LiveView;

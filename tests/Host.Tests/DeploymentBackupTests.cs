@@ -1,6 +1,7 @@
 using System.Text.Json;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Cli;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;

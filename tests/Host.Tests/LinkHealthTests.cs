@@ -4,7 +4,6 @@ using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Host.Cli;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.Storage.Catalog;

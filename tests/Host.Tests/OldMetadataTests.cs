@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Objects;
 

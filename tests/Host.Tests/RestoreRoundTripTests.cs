@@ -3,8 +3,8 @@ using System.Text.Json;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
@@ -146,7 +146,7 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
         return await RestoreAsync();
     }
 
-    private Task<int> BackUpAsync(string name) => BackupVerb.BackupAsync(new(new HostOptions { DataFolder = server.Folder }, TextWriter.Null),
+    private Task<int> BackUpAsync(string name) => BackupVerb.BackupAsync(new(new() { DataFolder = server.Folder }, TextWriter.Null),
         new BackupRequest("default", name, _folder.Path, null), default);
 
     private async Task<string> RestoreAsync(string? database = null)

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Host.Cli;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Cli;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Commands;
 using MsgBase = MiniMilvus.Contracts.Wire.Common.MsgBase;

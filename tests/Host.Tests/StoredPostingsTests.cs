@@ -1,4 +1,3 @@
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Commands;
 

@@ -5,7 +5,7 @@ using System.Text.Json;
 using Grpc.Core.Interceptors;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Cli;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host.Security;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Cli;
 

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host.Cluster;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Cli;
 

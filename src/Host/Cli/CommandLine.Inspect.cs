@@ -1,6 +1,7 @@
 using System.CommandLine;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Cli;
 

@@ -4,11 +4,12 @@ using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Host.Cli.Export;
-using MiniMilvus.Host.Cli.Import;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
+using MiniMilvus.Maintenance.Export;
+using MiniMilvus.Maintenance.Import;
 
 namespace MiniMilvus.Host.Cli;
 

@@ -6,6 +6,7 @@ using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host.Security;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Transport;
 

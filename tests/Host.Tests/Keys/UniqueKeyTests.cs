@@ -1,4 +1,3 @@
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Tests.Subscriptions;
 using MiniMilvus.Maintenance.Commands;
 using static MiniMilvus.Host.Tests.Keys.KeyedCollection;

@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Tests.Subscriptions;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Proxy.Figures;
 
 namespace MiniMilvus.Host.Tests.Transfers;

@@ -3,8 +3,8 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Cli;
-using MiniMilvus.Host.Cli.Export;
+using MiniMilvus.Maintenance.Commands;
+using MiniMilvus.Maintenance.Export;
 using ParquetSharp;
 
 namespace MiniMilvus.Host.Tests.Transfers;

@@ -5,10 +5,11 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
-using MiniMilvus.Host.Cli.Export;
-using MiniMilvus.Host.Cli.Import;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
+using MiniMilvus.Maintenance.Export;
+using MiniMilvus.Maintenance.Import;
 
 namespace MiniMilvus.Host.Tests.Transfers;
 

@@ -8,7 +8,7 @@ using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Insert;
 using CoreField = MiniMilvus.Core.Schema.FieldSchema;
 
-namespace MiniMilvus.Host.Cli.Import;
+namespace MiniMilvus.Maintenance.Import;
 
 /// <summary>
 /// Gives keys to the rows of a file that have none, for a collection with auto id. A key is the row's number plus a hash of the file, so a

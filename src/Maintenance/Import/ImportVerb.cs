@@ -6,8 +6,9 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Maintenance.Backups;
+using MiniMilvus.Maintenance.Commands;
 
-namespace MiniMilvus.Host.Cli.Import;
+namespace MiniMilvus.Maintenance.Import;
 
 /// <summary>
 /// <c>minimilvus import</c>: reads local files twice. The first pass checks every row, so that a bad file writes nothing. The second

@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Rows;
 
-namespace MiniMilvus.Host.Cli.Import;
+namespace MiniMilvus.Maintenance.Import;
 
 /// <summary>A row of the files.</summary>
 /// <param name="Group">The index of its group of files.</param>

@@ -10,7 +10,7 @@ using MiniMilvus.Import.Literals;
 using MiniMilvus.Import.Values;
 using NodaTime;
 
-namespace MiniMilvus.Host.Cli.Export;
+namespace MiniMilvus.Maintenance.Export;
 
 /// <summary>Writes one JSON object per row and line, with the dynamic keys among the fields.</summary>
 internal sealed class JsonLinesWriter : IRowWriter

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Import.Formats;
 
-namespace MiniMilvus.Host.Cli.Import;
+namespace MiniMilvus.Maintenance.Import;
 
 /// <summary>Finds the files that the arguments of <c>minimilvus import</c> name.</summary>
 internal static class LocalFiles

@@ -1,6 +1,6 @@
 using Apache.Arrow;
 
-namespace MiniMilvus.Host.Cli.Export;
+namespace MiniMilvus.Maintenance.Export;
 
 /// <summary>Writes batches of rows in a file format. It does not own its stream.</summary>
 internal interface IRowWriter : IDisposable

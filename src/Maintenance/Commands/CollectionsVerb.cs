@@ -6,7 +6,7 @@ using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.Proxy.Figures;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary><c>minimilvus collections</c>: prints the rows of the <see cref="CollectionTable"/> that belong to one database.</summary>
 internal sealed class CollectionsVerb(

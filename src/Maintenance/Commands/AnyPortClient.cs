@@ -7,7 +7,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.LiveView.Cluster;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>
 /// Reads the cluster view from a role port or a client port. With logins or TLS, the client port rejects the internal services, but it

@@ -3,12 +3,10 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Engine;
-using MiniMilvus.Maintenance;
-using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>What <c>inspect log</c> was asked for.</summary>
 internal sealed record InspectRequest(string? Log, long? Segment, bool Entries, bool Hex);

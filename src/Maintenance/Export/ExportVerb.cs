@@ -3,9 +3,10 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Disk;
 
-namespace MiniMilvus.Host.Cli.Export;
+namespace MiniMilvus.Maintenance.Export;
 
 // The path of a row:
 //

@@ -2,10 +2,10 @@ using System.Text.Json;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
-using MiniMilvus.Maintenance.Doctor;
+using MiniMilvus.Host;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Doctor;
 
 /// <summary>Asks the running nodes for their faults, for <c>doctor</c>.</summary>
 internal sealed class FaultCheck(HostOptions options, IClusterPeers peers)

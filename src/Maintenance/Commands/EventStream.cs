@@ -2,7 +2,7 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>Reads the events of a subscription or an export, and resumes them after a lost connection.</summary>
 /// <param name="start">Starts a call after a token, which is null for the first call.</param>

@@ -3,7 +3,7 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Proxy.Subscriptions;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary><c>minimilvus tail</c>: prints a subscription as JSON lines.</summary>
 internal sealed class TailVerb(CallInvoker server, string address, Stream output, TextWriter errors, TimeProvider time)

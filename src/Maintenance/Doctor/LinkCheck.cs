@@ -1,10 +1,10 @@
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
-using MiniMilvus.Maintenance.Doctor;
+using MiniMilvus.Host;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Doctor;
 
 /// <summary>Asks the leader which links between the nodes and stores are broken, and turns them into findings of <c>doctor</c>.</summary>
 internal sealed class LinkCheck(HostOptions options, IClusterPeers peers, TimeProvider time)

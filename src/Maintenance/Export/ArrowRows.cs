@@ -9,7 +9,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Import.Formats;
 using VectorType = MiniMilvus.Core.Schema.DataType;
 
-namespace MiniMilvus.Host.Cli.Export;
+namespace MiniMilvus.Maintenance.Export;
 
 /// <summary>
 /// Converts the rows of an event to Arrow arrays, which both writers read. In an event, a null row has a filler among scalars, and no entry

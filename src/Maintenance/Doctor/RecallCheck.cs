@@ -3,13 +3,13 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Host;
 using MiniMilvus.LiveView.Cluster;
-using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.QueryNode.Recall;
 using MiniMilvus.Storage.Catalog;
 using static System.FormattableString;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Doctor;
 
 /// <summary>Asks the query nodes for the recall that they have measured, and turns it into findings of <c>doctor</c>.</summary>
 internal sealed class RecallCheck(HostOptions options, IClusterPeers peers)

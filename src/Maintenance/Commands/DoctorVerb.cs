@@ -1,8 +1,7 @@
 using MiniMilvus.Index.Quantized.Kernels;
-using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.Doctor;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>
 /// <c>minimilvus doctor</c>: a line for each thing that it looked at, and that it has read no data. 1 when there is a problem.

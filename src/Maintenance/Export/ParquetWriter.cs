@@ -3,7 +3,7 @@ using Apache.Arrow.Types;
 using ParquetSharp;
 using ParquetSharp.Arrow;
 
-namespace MiniMilvus.Host.Cli.Export;
+namespace MiniMilvus.Maintenance.Export;
 
 /// <summary>Writes Parquet. Only the current row group is in memory.</summary>
 internal sealed class ParquetWriter : IRowWriter

@@ -6,13 +6,11 @@ using System.Text;
 using Grpc.Core;
 using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Backups;
-using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>What <c>backup</c> was asked for.</summary>
 internal sealed record BackupRequest(string Database, string Collection, string To, string? At);

@@ -1,4 +1,4 @@
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>The error of a command whose reader, such as <c>head</c>, has exited.</summary>
 internal static class ClosedPipe

@@ -1,7 +1,7 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.LiveView.Cluster;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>Formats a snapshot as the tables of <c>minimilvus inspect cluster</c>.</summary>
 internal sealed class ClusterText(ClusterSnapshot snapshot)

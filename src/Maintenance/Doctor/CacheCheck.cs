@@ -4,11 +4,11 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.Engine.Telemetry;
-using MiniMilvus.Maintenance.Doctor;
+using MiniMilvus.Host;
 using MiniMilvus.Storage.Cache;
 using static MiniMilvus.Maintenance.Doctor.HealthReportText;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Doctor;
 
 /// <summary>Asks a query node for its cache statistics and turns them into a finding of <c>doctor</c>.</summary>
 internal sealed class CacheCheck(HostOptions options, IClusterPeers peers)

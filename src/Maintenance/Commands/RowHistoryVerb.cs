@@ -5,10 +5,9 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Maintenance.Backups;
-using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.History;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 internal sealed record RowHistoryRequest(string Database, string Collection, string Key);
 

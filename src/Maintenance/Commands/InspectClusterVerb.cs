@@ -3,10 +3,9 @@ using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.LiveView.Cluster;
-using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary><c>minimilvus inspect cluster</c>: asks the given coordinators, or else the <c>cluster up</c> of the data folder.</summary>
 internal static class InspectClusterVerb

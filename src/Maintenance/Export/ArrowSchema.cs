@@ -4,7 +4,7 @@ using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Import.Formats;
 
-namespace MiniMilvus.Host.Cli.Export;
+namespace MiniMilvus.Maintenance.Export;
 
 /// <summary>The column types of an export, in both formats (the table in docs/export.md).</summary>
 internal static class ArrowSchema

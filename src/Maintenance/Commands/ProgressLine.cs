@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Maintenance.Commands;
 
 /// <summary>A line on a terminal that is overwritten as work proceeds, and erased at the end.</summary>
 /// <param name="terminal"><see cref="TextWriter.Null"/> if there is none.</param>

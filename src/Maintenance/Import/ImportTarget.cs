@@ -12,7 +12,7 @@ using MiniMilvus.Proxy;
 using MiniMilvus.Proxy.Insert;
 using MiniMilvus.Proxy.Values;
 
-namespace MiniMilvus.Host.Cli.Import;
+namespace MiniMilvus.Maintenance.Import;
 
 /// <summary>The collection of an import. It checks rows as the proxy will, and turns them into insert requests.</summary>
 internal sealed class ImportTarget
