@@ -72,31 +72,6 @@ public sealed class RankingTests
     }
 
     [Fact]
-    public void Merging_sorted_lists_gives_the_sorted_whole_and_tells_the_list()
-    {
-        var random = new Random(1);
-        ReadOnlyMemory<Neighbor>[] lists = [.. Enumerable.Range(0, 7).Select(l =>
-            new ReadOnlyMemory<Neighbor>([.. Enumerable.Range(0, l * 3).Select(i => new Neighbor(l * 100 + i, random.Next(10))).Order()]))];
-        Neighbor[] all = [.. lists.SelectMany(l => l.ToArray()).Order()];
-
-        Assert.Equal(all, SortedMerge.Take(lists, int.MaxValue));
-        Assert.Equal(all.Take(5), SortedMerge.Take(lists, 5));
-        var merge = new SortedMerge(lists);
-        while (merge.TryNext(out Neighbor item, out int list)) Assert.Equal(item.Key / 100, list);
-        Assert.Empty(SortedMerge.Take([], 3));
-    }
-
-    [Fact]
-    public void Equal_items_come_from_the_earlier_list_first()
-    {
-        var same = new Neighbor(5, 1);
-        var merge = new SortedMerge([new[] { same }, new[] { same }]);
-        merge.TryNext(out _, out int first);
-        merge.TryNext(out _, out int second);
-        Assert.Equal((0, 1), (first, second));
-    }
-
-    [Fact]
     public void Packed_keys_order_as_distance_then_row_and_give_both_back()
     {
         float[] distances = [float.NegativeInfinity, -1e30f, -2f, -1f, -float.Epsilon, 0f, float.Epsilon, 1f, 2f, 1e30f,

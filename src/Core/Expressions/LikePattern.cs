@@ -29,7 +29,6 @@ public sealed record LikePattern
     {
         Text = text;
         var pieces = Split(text);
-        Prefix = pieces[0][0];
         _pieces = [.. pieces.Select(literals => literals.Select(Encode).ToArray())];
         _lastPieceLength = pieces[^1].Sum(literal => literal.EnumerateRunes().Count()) + pieces[^1].Count - 1;
     }
@@ -37,22 +36,16 @@ public sealed record LikePattern
     /// <summary>The pattern as written.</summary>
     public string Text { get; }
 
-    /// <summary>What every match begins with.</summary>
-    public string Prefix { get; }
-
+    /// <summary>The bytes that every match begins with.</summary>
     internal ReadOnlySpan<byte> Utf8Prefix => _pieces[0][0];
 
-    /// <summary>Whether the pattern is <see cref="Prefix"/> followed by <c>%</c>.</summary>
+    /// <summary>Whether the pattern is <see cref="Utf8Prefix"/> followed by <c>%</c>.</summary>
     internal bool IsPrefix => _pieces is [[_], [[]]];
 
     /// <summary>The pattern that matches every text with this prefix.</summary>
     internal static LikePattern StartingWith(string prefix) => new(
         prefix.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("%", "\\%", StringComparison.Ordinal)
             .Replace("_", "\\_", StringComparison.Ordinal) + Any);
-
-    public bool IsMatch(string value) => IsMatch(value, CancellationToken.None);
-
-    public bool IsMatch(string value, CancellationToken ct) => IsMatch(Encoding.UTF8.GetBytes(value), ct);
 
     internal bool IsMatch(ReadOnlySpan<byte> utf8, CancellationToken ct)
     {

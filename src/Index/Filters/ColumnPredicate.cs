@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Filters;
@@ -46,29 +45,12 @@ public sealed class ColumnPredicate
     /// Evaluates the filter on the first <paramref name="rows"/> rows and writes one bit per row. The output must have exactly
     /// <see cref="WordsFor"/> words; its unused bits are cleared.
     /// </summary>
-    public void Evaluate(ImmutableArray<Column> columns, int rows, Span<ulong> into, CancellationToken cancellationToken = default) =>
-        Evaluate(columns, rows, into, seed: 0, firstRow: 0, words: null, picked: default, cancellationToken);
-
-    /// <summary>Uses scalar indexes to find the rows that may match. Returns null if the indexes are not selective enough.</summary>
-    public BitSet? FindFew(FindValues find, int rows) => FilterRows.Find(_filter, find, rows)?.Of(rows);
-
-    /// <summary>Estimates the number of rows that <see cref="FindFew"/> would return, without building the bitmap.</summary>
-    public long? CountFew(FindValues find, int rows) => FilterRows.Find(_filter, find, rows)?.CountOf(rows);
-
-    /// <param name="seed">The seed for random_sample.</param>
-    /// <param name="firstRow">The batch's offset in the segment.</param>
-    /// <param name="words">Cached text index lookups.</param>
-    /// <param name="picked">The positions of the rows to evaluate. If empty, the first <paramref name="rows"/> rows are evaluated.</param>
-    internal void Evaluate(ImmutableArray<Column> columns, int rows, Span<ulong> into, ulong seed, int firstRow, KnownWords? words,
-        ReadOnlyMemory<int> picked, CancellationToken cancellationToken)
+    public void Evaluate(ImmutableArray<Column> columns, int rows, Span<ulong> into, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(into.Length, WordsFor(rows));
         if (rows > 0)
         {
-            _root.Evaluate(new ColumnBatch(columns, rows, cancellationToken)
-            {
-                Seed = seed, FirstRow = firstRow, Words = words, Picked = picked,
-            }, into);
+            _root.Evaluate(new ColumnBatch(columns, rows, cancellationToken), into);
         }
     }
 }

@@ -49,24 +49,9 @@ public sealed class ValueBlock
     /// <summary>For a geometry field, the bounding box of each row. Otherwise empty.</summary>
     internal BoundingBox[] Boxes { get; init; } = [];
 
-    /// <summary>The rows with a value or an element in the range, relative to <see cref="FirstRow"/>.</summary>
-    public ReadOnlyMemory<ushort> Find(ValueRange range)
-    {
-        var rows = new List<ushort>();
-        foreach (ValueDictionary values in (ValueDictionary[])[Values, Elements])
-        {
-            rows.AddRange(values.RowsOf(range.IsText ? values.CodesOf(range) : NumbersLike(FilterValue.Of(0L), values, range)));
-            rows.AddRange(range.IsText ? [] : values.RowsOf(NumbersLike(FilterValue.Of(true), values, range)));
-        }
-
-        return rows.ToArray();
-    }
-
     /// <summary>The rows whose value is a number in the range.</summary>
-    internal ReadOnlySpan<ushort> RowsOfNumbers(ValueRange range) => Values.RowsOf(NumbersLike(FilterValue.Of(0L), Values, range));
-
-    private static Range NumbersLike(FilterValue like, ValueDictionary values, ValueRange range) =>
-        values.CodesOf(like, v => ValueRange.NumberOf(v) < range.Low, v => ValueRange.NumberOf(v) > range.High);
+    internal ReadOnlySpan<ushort> RowsOfNumbers(ValueRange range) =>
+        Values.RowsOf(Values.CodesOf(FilterValue.Of(0L), v => v.Number < range.Low, v => v.Number > range.High));
 
     /// <summary>Sets the bits of the rows with these codes of <see cref="Values"/>. Bits past the last row may be set too.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

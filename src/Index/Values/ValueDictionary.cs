@@ -98,13 +98,6 @@ internal sealed class ValueDictionary
         }
     }
 
-    /// <summary>The codes of the strings in a range.</summary>
-    public Range CodesOf(ValueRange range) => CodesOf(
-        FilterValue.Of(""),
-        v => range.LowText is { } low && Utf8Order.Compare(v.Text, low) < 0,
-        v => range.HighText is { } high && Utf8Order.Compare(v.Text, high) > 0
-            && !(range.IsPrefix && v.Text.StartsWith(high, StringComparison.Ordinal)));
-
     /// <summary>The codes of the values that have the type of <paramref name="like"/> and are within two bounds.</summary>
     public Range CodesOf(FilterValue like, Func<FilterValue, bool> isBelow, Func<FilterValue, bool> isAbove)
     {

@@ -356,5 +356,5 @@ public sealed class FilterParserTests
     [InlineData("%%", "", true)]
     [InlineData("a%b%c", "aXbYcZc", true)]
     public void A_like_pattern_matches(string pattern, string value, bool expected) =>
-        Assert.Equal(expected, new LikePattern(pattern).IsMatch(value));
+        Assert.Equal(expected, new LikePattern(pattern).IsMatch(System.Text.Encoding.UTF8.GetBytes(value), default));
 }

@@ -51,17 +51,9 @@ public sealed class ColumnPredicateTests
                 Assert.True(expected == found, $"{text}: row {row} of {rows}: expected {expected}, doc {document}");
             }
 
-            // Cut into batches anywhere, the bitmap is the same.
-            var bitmap = new PredicateBitmap(ColumnPredicate.Compile(FilterExpression.Parse(filter.ToText(), Schema)!), rows);
-            for (int first = 0; first < rows;)
-            {
-                int count = Math.Min(rows - first, random.Next(1, 90));
-                int[] taken = [.. Enumerable.Range(first, count)];
-                bitmap.Append([.. columns.Select(c => c.Take(taken))], count);
-                first += count;
-            }
-
-            Assert.Equal(words, bitmap.ToBitSet().Words.ToArray());
+            // The filter's own text gives the same bitmap, wherever the segment's runs of rows end.
+            var written = ColumnPredicate.Compile(FilterExpression.Parse(filter.ToText(), Schema)!);
+            Assert.Equal(words, new FilterSource(columns, runRows: random.Next(1, 90)).Select(written).Words.ToArray());
             Assert.Equal(words, Select(text, columns).Words.ToArray());
         }
     }
@@ -131,11 +123,12 @@ public sealed class ColumnPredicateTests
             new StringColumn(new FieldId(110), new[] { "red", "" }, [true, false]),
             new ScalarColumn<double>(new FieldId(111), DataType.Double, new[] { 0.5, 7 }, [true, false]),
         ];
-        var bitmap = new PredicateBitmap(ColumnPredicate.Compile(FilterExpression.Parse(filter, Schema)!), 4);
-        bitmap.Append(columns, 2);
-        bitmap.Append([], 2);
-        var passing = bitmap.ToBitSet();
-        Assert.Equal(expected, string.Join(',', Enumerable.Range(0, 4).Where(passing.Get)));
+        var predicate = ColumnPredicate.Compile(FilterExpression.Parse(filter, Schema)!);
+        var words = new ulong[2];
+        predicate.Evaluate(columns, 2, words.AsSpan(0, 1));
+        predicate.Evaluate([], 2, words.AsSpan(1, 1));
+        var passing = Enumerable.Range(0, 4).Where(row => (words[row / 2] >> (row % 2) & 1) != 0);
+        Assert.Equal(expected, string.Join(',', passing));
     }
 
     [Theory]

@@ -52,7 +52,7 @@ public sealed class FilterLimitTests // (Q11)
         var shape = new WKTReader().Read("LINESTRING (0 0, 1 1)");
         Assert.Throws<OperationCanceledException>(() => new PreparedShape(shape, s_cancelled).Evaluate(shape, RelatePredicate.Touches()));
         Assert.Throws<OperationCanceledException>(() => new SphericalCap(new(5, 5), 1).Intersects(shape, s_cancelled));
-        Assert.Throws<OperationCanceledException>(() => new LikePattern("%a_b%").IsMatch("aaaa", s_cancelled));
+        Assert.Throws<OperationCanceledException>(() => new LikePattern("%a_b%").IsMatch("aaaa"u8, s_cancelled));
         RowOperand sum = RowOperand.Bind(((CompareFilter)Parse("x + x > 1")).Left, new ColumnBatch([], 1, s_cancelled));
         Assert.Throws<OperationCanceledException>(() => sum.At(0));
     }
@@ -82,15 +82,6 @@ public sealed class FilterLimitTests // (Q11)
             if (++tested == 3) deadline.Cancel();
             return false;
         }
-    }
-
-    [Fact]
-    public void Index_lookups_of_a_long_filter_are_bounded()
-    {
-        int lookups = 0;
-        var predicate = ColumnPredicate.Compile(Parse(string.Join(" or ", Enumerable.Range(0, 3000).Select(i => $"x > {i}"))));
-        Assert.Null(predicate.FindFew((_, _) => new FoundRows(1000 + ++lookups, []), 1000));
-        Assert.Equal(1024, lookups);
     }
 
     [Fact]

@@ -25,25 +25,6 @@ public sealed class FilterPropertyTests
         }
     }
 
-    [Fact]
-    public void FindFew_never_excludes_a_matching_row()
-    {
-        const int PaddedRows = Rows * 1024; // FindFew returns null unless the candidates are a small share of the rows.
-        int narrowed = 0;
-        for (int seed = 0; seed < 600; seed++)
-        {
-            var (filter, rows, columns) = Case(seed);
-            var source = new FilterSource(columns, Rows, Rows);
-            var candidates = ColumnPredicate.Compile(Parse(filter.Text, RandomFilter.Schema))
-                .FindFew((key, range) => source.Find(key, range)! with { Known = PaddedRows }, PaddedRows);
-            if (candidates is null) continue;
-            narrowed += candidates.Count() < Rows ? 1 : 0;
-            Assert.True(Enumerable.Range(0, Rows).Where(r => filter.Truth(rows[r]) == true).All(candidates.Get), filter.Text);
-        }
-
-        Assert.InRange(narrowed, 80, 600);
-    }
-
     // One degree of a great circle is 111,195 m.
     [Theory]
     [InlineData("st_dwithin(shape, 'POINT (0 0)', 111100)", "0")]

@@ -51,11 +51,6 @@ internal sealed class FilterSource(ImmutableArray<Column> columns, int blockRows
     public ValueBlock[] BlocksOf(IndexedValue key) => key.Field.Id == Unindexed ? [] : _indexes.GetValueOrDefault(key)
         ?? (_indexes[key] = [.. Enumerable.Range(0, indexedRows).Chunk(blockRows).Select(rows => Merged(key, rows))]);
 
-    /// <summary>The lookup for the released <see cref="ColumnPredicate.FindFew"/>.</summary>
-    public FoundRows? Find(IndexedValue key, ValueRange range) => BlocksOf(key) is [.., var last] blocks
-        ? new FoundRows(last.End, [.. blocks.Select(block => (block.FirstRow, block.Find(range)))])
-        : null;
-
     public void MarkKeys(Column keys, BitSet rows, CancellationToken ct)
     {
         var listed = Enumerable.Range(0, keys.Count).Select(keys.ValueAt).ToHashSet();

@@ -44,8 +44,8 @@ public sealed class LikeTests
     public void Half_of_a_surrogate_pair_matches_nothing()
     {
         var pattern = new LikePattern("\uD83D%");
-        Assert.False(pattern.IsMatch("\U0001F600"));
-        Assert.False(pattern.IsMatch("\uFFFD"));
+        Assert.False(pattern.IsMatch("\U0001F600"u8, default));
+        Assert.False(pattern.IsMatch("\uFFFD"u8, default));
     }
 
     private static bool Matches(ReadOnlySpan<string> text, ReadOnlySpan<string> tokens) => tokens switch

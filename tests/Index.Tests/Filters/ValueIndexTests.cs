@@ -8,7 +8,7 @@ using MiniMilvus.Index.Filters;
 
 namespace MiniMilvus.Index.Tests.Filters;
 
-/// <summary>Scalar indexes, as <see cref="SegmentFilter"/> and the released <see cref="ColumnPredicate.FindFew"/> use them.</summary>
+/// <summary>Scalar indexes, as <see cref="SegmentFilter"/> uses them.</summary>
 public sealed class ValueIndexTests
 {
     private static readonly CollectionSchema s_schema = ColumnPredicateTests.Schema;
@@ -17,7 +17,6 @@ public sealed class ValueIndexTests
     public void A_filter_passes_the_same_rows_with_indexes_by_value_as_without()
     {
         var random = new Random(7);
-        var narrowed = 0;
         for (var round = 0; round < 3000; round++)
         {
             int rows = random.Next(100, 300);
@@ -33,28 +32,20 @@ public sealed class ValueIndexTests
             BitSet all = new FilterSource(columns).Select(filter);
 
             Assert.True(all.Words.SequenceEqual(source.Select(filter).Words), text);
-            if (filter.FindFew(source.Find, rows) is { } few)
-            {
-                narrowed++;
-                new PickedRows(filter, few, 0, null).Test(columns, 0, rows, default);
-                Assert.True(all.Words.SequenceEqual(few.Words), text);
-            }
         }
-
-        Assert.InRange(narrowed, 500, 2990);
     }
 
     [Theory]
-    [InlineData("s == 'tenant 7'", 10, true)]
-    [InlineData("s in ['tenant 7', 'tenant 8', 'nobody']", 20, true)]
-    [InlineData("s like 'tenant 99%'", 110, true)]
-    [InlineData("s == 'tenant 7' and id < 100000", 10, true)]
-    [InlineData("s == 'nobody' or id >= 9990", 10, true)]
-    [InlineData("9998 <= id", 2, true)]
-    [InlineData("id in []", 0, true)]
-    [InlineData("s != 'tenant 7'", 9990, false)]
-    [InlineData("id >= 5000", 5000, false)]
-    public void Indexed_conditions_scan_no_row(string text, int expected, bool isSelective)
+    [InlineData("s == 'tenant 7'", 10)]
+    [InlineData("s in ['tenant 7', 'tenant 8', 'nobody']", 20)]
+    [InlineData("s like 'tenant 99%'", 110)]
+    [InlineData("s == 'tenant 7' and id < 100000", 10)]
+    [InlineData("s == 'nobody' or id >= 9990", 10)]
+    [InlineData("9998 <= id", 2)]
+    [InlineData("id in []", 0)]
+    [InlineData("s != 'tenant 7'", 9990)]
+    [InlineData("id >= 5000", 5000)]
+    public void Indexed_conditions_scan_no_row(string text, int expected)
     {
         const int rows = 10_000;
         ImmutableArray<Column> columns =
@@ -65,6 +56,5 @@ public sealed class ValueIndexTests
         var (source, filter) = (new FilterSource(columns, rows, rows), ColumnPredicate.Compile(FilterExpression.Parse(text, s_schema)!));
 
         Assert.Equal((expected, 0), (source.Select(filter).Count(), source.RowsScanned));
-        Assert.Equal(isSelective ? expected : null, filter.FindFew(source.Find, rows)?.Count());
     }
 }
