@@ -7,7 +7,6 @@ namespace MiniMilvus.Core;
 [method: JsonConstructor]
 public readonly record struct FieldId(long Value) : IComparable<FieldId>
 {
-    public static readonly FieldId RowId = new(0);
     public static readonly FieldId Timestamp = new(1);
     public static readonly FieldId FirstUserField = new(100);
     public int CompareTo(FieldId other) => Value.CompareTo(other.Value);

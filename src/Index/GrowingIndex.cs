@@ -26,9 +26,6 @@ public abstract class GrowingIndex : VectorIndex
     /// </summary>
     public virtual bool ServesRows => true;
 
-    /// <summary>The native memory of all graphs and growing rows in this process, including spare capacity.</summary>
-    public static long NativeBytes => NativePages.TotalBytes;
-
     /// <summary>Creates an empty graph: quantized if the dimension and M permit, otherwise full-precision.</summary>
     public static GrowingIndex Create(VectorSource source, HnswOptions options) => Create(InstructionSets.Chosen, source, options);
 

@@ -48,21 +48,6 @@ public sealed class SegmentReader
         return Decode(file, file.IsEmbedded ? CopyEmbedded(file) : await _store.GetAsync(file.Path, ct));
     }
 
-    /// <summary>
-    /// The vectors of a field where they lie, and the view of their file: the caller disposes it when nothing reads them any more.
-    /// Narrow vectors are copied as floats; <see cref="ViewColumnAsync"/> avoids that.
-    /// </summary>
-    public async ValueTask<(FloatVectorColumn Vectors, FileView View)> ViewVectorsAsync(FieldId field, CancellationToken ct)
-    {
-        if (FileOf(field).Type is var type && ColumnTypes.KeptAs(type) != DataType.FloatVector)
-        {
-            throw MiniMilvusException.Corrupted($"{Path}: expected float vectors in field {field}, found {type}");
-        }
-
-        var (vectors, view) = await ViewColumnAsync(field, ct);
-        return (vectors is NarrowVectorColumn narrow ? narrow.ToFloats() : (FloatVectorColumn)vectors, view);
-    }
-
     /// <summary>A column of any type as stored, read in place. The caller disposes the view after its last use of it.</summary>
     public async ValueTask<(Column Vectors, FileView View)> ViewColumnAsync(FieldId field, CancellationToken ct)
     {

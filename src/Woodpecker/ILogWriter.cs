@@ -3,7 +3,7 @@ using MiniMilvus.Core;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>The single writer of a log in one term. After its first failure, all later appends fail with the same error (W2).</summary>
-public partial interface ILogWriter : IAsyncDisposable
+public interface ILogWriter : IAsyncDisposable
 {
     /// <summary>The log's name.</summary>
     string Log { get; }
@@ -30,8 +30,7 @@ public partial interface ILogWriter : IAsyncDisposable
     /// a flush message that allows the log to be truncated.
     /// </param>
     ValueTask<IReadOnlyList<PendingAppend>> AppendBatchAsync(
-        IReadOnlyList<ReadOnlyMemory<byte>> entries, bool isRefusable, CancellationToken ct) =>
-        AppendOneByOneAsync(entries, isRefusable, ct);
+        IReadOnlyList<ReadOnlyMemory<byte>> entries, bool isRefusable, CancellationToken ct);
 
     /// <summary>
     /// Applies backpressure: waits for a bounded time that grows as memory or disk space runs low, and throws Unavailable (RateLimited,

@@ -347,7 +347,8 @@ public sealed class SnapshotTests
             new PinSnapshot("d", "c", "s", 1, TimeSpan.FromDays(400)), new RestoreSnapshot("d", "c", "s", "e", "f", new(2), null),
             new RestoreSnapshot("d", "c", "", "e", "f", new(2), Timestamp.Max),
         },
-        command => Assert.Equal(command, JsonSerializer.Deserialize(CatalogCodec.Encode(command).Span, CatalogJson.Default.DdlCommand)));
+        command => Assert.Equal(command, JsonSerializer.Deserialize(
+            JsonSerializer.Serialize(command, CatalogJson.Default.DdlCommand), CatalogJson.Default.DdlCommand)));
 
     [Fact]
     public void Stored_records_of_cluster_version_2_are_read()

@@ -68,7 +68,7 @@ public sealed class ColumnMergeTests
         await store.PutAsync(path, new ReadOnlySequence<byte>(matching.Encode()), PutCondition.Always, default);
         var reader = await SegmentReader.OpenAsync(store, path, default);
 
-        var error = await Assert.ThrowsAsync<MiniMilvusException>(async () => await reader.ViewVectorsAsync(FakeLog.Vector, default));
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(async () => await reader.ViewColumnAsync(FakeLog.Vector, default));
 
         Assert.Contains("expected checksum", error.Message, StringComparison.Ordinal);
     }

@@ -152,7 +152,8 @@ public sealed class ClusterJoinTests(SecuredCoordinator coordinator) : IClassFix
             Assert.Contains("expected cluster version 2, found 1", e.Message);
             Assert.Null(e.InnerException); // The node checks before it calls, because the coordinator may be older.
 
-            var request = new ExecuteRequest { Command = ByteString.CopyFrom(CatalogCodec.Encode(new AddField("d", "c", field)).Span) };
+            var json = System.Text.Json.JsonSerializer.Serialize(new AddField("d", "c", field), CatalogJson.Default.DdlCommand);
+            var request = new ExecuteRequest { Command = ByteString.CopyFromUtf8(json) };
             var client = new CoordinatorService.CoordinatorServiceClient(invoker);
             Assert.Equal(e.Message, (await Assert.ThrowsAsync<RpcException>(async () => await client.ExecuteAsync(request))).Status.Detail);
         }

@@ -31,7 +31,7 @@ public sealed class DistanceTileTests
             foreach (var single in query.Chunk(dimension).Select(vector => new VectorListQuery(space, vector)))
             {
                 var scores = list.Chunk(dimension).Select(vector => single.MaxSim(vector));
-                expected += space.LargerScoreIsBetter ? scores.Max() : scores.Min();
+                expected += space.Metric != MetricType.L2 ? scores.Max() : scores.Min();
             }
 
             Assert.Equal(expected, new VectorListQuery(space, query).MaxSim(list));

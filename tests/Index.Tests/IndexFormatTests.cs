@@ -49,7 +49,7 @@ public sealed class IndexFormatTests
     {
         ReadOnlyMemory<byte>[] rows = [.. Enumerable.Range(0, 5).Select(row => SparseVector.Encode([new((uint)row % 2, 1)]))];
         using OpenedIndex opened = await BuildAndOpenAsync(new SparseVectorColumn(default, rows), type);
-        Assert.Equal(2, Assert.Single(opened.Sparse!.Value).CountRows(1, [0b01010]));
+        Assert.Equal(2, Assert.Single(opened.Sparse!.Value).CountRows(1));
     }
 
     [Fact]

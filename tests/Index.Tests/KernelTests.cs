@@ -80,7 +80,6 @@ public sealed class KernelTests
         Assert.Equal(0.96f, cosine.Score(cosine.Distance(a, b)), 6);
         Assert.Equal(0f, cosine.Score(cosine.Distance(a, zero)));
         Assert.True(ip.Distance(a, a) < ip.Distance(a, b));
-        Assert.True(cosine.LargerScoreIsBetter && ip.LargerScoreIsBetter && !l2.LargerScoreIsBetter);
         Assert.Equal(-24f, ip.DistanceOfScore(24f));
     }
 

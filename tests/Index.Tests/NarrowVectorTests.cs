@@ -37,7 +37,7 @@ public sealed class NarrowVectorTests
         float[] values = [.. Data.Uniform(1, Rows, Dimension).Select(v => (float)(int)(v * 127))];
         var mixed = new BatchedVectors(new VectorSpace(metric, Dimension));
         mixed.Append(values.AsMemory(0, 100 * Dimension));
-        mixed.Append(Narrow(values.AsMemory(100 * Dimension)));
+        mixed.Extend(Narrow(values.AsMemory(100 * Dimension)), firstRow: 100, end: Rows);
 
         var expected = Results(Data.Flat(metric, Dimension, values));
 

@@ -49,7 +49,7 @@ public sealed class AccessTests : IAsyncLifetime
             Assert.Null(await attempt);
         }
 
-        Assert.Null(await _world.Access.AuthenticateAsync("no Base64", "", default));
+        Assert.Null(await _world.Access.LogInAsync("no Base64", "", default));
     }
 
     [Fact]
@@ -204,7 +204,7 @@ public sealed class AccessTests : IAsyncLifetime
 
         Ok(await other.Service.DropRole(new DropRoleRequest { RoleName = Reader }, other.Call()));
         Ok(await other.Service.RestoreRBAC(new RestoreRBACMetaRequest { RBACMeta = backup }, other.Call()));
-        Assert.Equal(Ann, await other.Access.AuthenticateAsync(Base64("ann:ann reads"), "127.0.0.1", default));
+        Assert.Equal(Ann, (await other.Access.LogInAsync(Base64("ann:ann reads"), "127.0.0.1", default))?.User);
         Assert.True(other.Access.PermissionsOf(Ann).Permits(RpcTable.Needs["Query"], new("default", "books")));
         Assert.False(other.Access.PermissionsOf(Ann).Permits(RpcTable.Needs["Query"], new("default", "secrets")));
     }
@@ -261,7 +261,8 @@ public sealed class AccessTests : IAsyncLifetime
         }
     }
 
-    private ValueTask<string?> LoginAsync(string login) => _world.Access.AuthenticateAsync(Base64(login), "127.0.0.1", default);
+    private async ValueTask<string?> LoginAsync(string login) =>
+        (await _world.Access.LogInAsync(Base64(login), "127.0.0.1", default))?.User;
 
     private Task<Status> GrantAsync(string privilege, string collection, string database,
         OperatePrivilegeType type = OperatePrivilegeType.Grant) => _world.Service.OperatePrivilegeV2(

@@ -33,7 +33,7 @@ public sealed class CatalogGuardTests
         world.News.Delay();
         await world.Coordinator.ExecuteAsync(new ChangeAccess(access with { Version = 1, Users = users }), default);
 
-        Assert.Equal("root", await world.Access.AuthenticateAsync("Bearer root:Milvus", "", default));
+        Assert.Equal("root", (await world.Access.LogInAsync("Bearer root:Milvus", "", default))?.User);
         Assert.True(world.Access.IsAdministrator("ann"));
     }
 

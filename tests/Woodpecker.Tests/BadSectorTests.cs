@@ -90,9 +90,9 @@ public sealed class BadSectorTests
         var (inspector, lost) = (Inspector(test), new List<int>());
         var log = await inspector.InspectAsync(TestLog.Name, Never);
         var salvage = new SegmentSalvage(inspector, test.Disk.Mount());
-        await foreach (var stretch in salvage.ReadAsync(log, log.Segments[0], Never))
+        await foreach (var stretch in SegmentSalvage.StretchesAsync(inspector, log, log.Segments[0], Never))
         {
-            lost.AddRange(stretch.Block is null ? Enumerable.Range((int)stretch.First.Entry, (int)stretch.Count) : []);
+            lost.AddRange(stretch.IsGap ? Enumerable.Range((int)stretch.First.Entry, (int)stretch.Count) : []);
         }
 
         Assert.Equal([2, 3, 4, 5], lost);

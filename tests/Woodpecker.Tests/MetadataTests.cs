@@ -57,7 +57,7 @@ public sealed class MetadataTests
     public async Task Segment_end_is_decided_once_even_by_a_stalled_writer()
     {
         var old = await CreateAsync("old", term: 1);
-        await old.CreateSegmentAsync(Log, new Term(1), 0, Never);
+        await old.CreateSegmentAsync(Log, new Term(1), 0, null, null, null, Never);
         var next = Writer("next");
         _store.Stall(LogKeys.Segment(Log, 0), async () =>
         {
@@ -72,7 +72,7 @@ public sealed class MetadataTests
     public async Task Completed_segment_keeps_its_end()
     {
         var writer = await CreateAsync("writer", term: 1);
-        await writer.CreateSegmentAsync(Log, new Term(1), 0, Never);
+        await writer.CreateSegmentAsync(Log, new Term(1), 0, null, null, null, Never);
         await writer.CompleteSegmentAsync(Log, new Term(1), 0, 3, Never);
         await FencedAsync(() => writer.CompleteSegmentAsync(Log, new Term(1), 0, 4, Never).AsTask());
         Assert.Equal(2, (await writer.FindSegmentAsync(Log, 0, Never))!.Value.Record.LastEntry);
@@ -84,7 +84,7 @@ public sealed class MetadataTests
         var old = await CreateAsync("old", term: 1);
         var next = Writer("next");
         _store.Stall(LogKeys.Segment(Log, 0), async () => await next.RaiseEpochAsync(Log, new Term(2), Never));
-        await FencedAsync(() => old.CreateSegmentAsync(Log, new Term(1), 0, Never).AsTask());
+        await FencedAsync(() => old.CreateSegmentAsync(Log, new Term(1), 0, null, null, null, Never).AsTask());
         Assert.Null(await next.FindSegmentAsync(Log, 0, Never));
     }
 
@@ -97,7 +97,7 @@ public sealed class MetadataTests
         _store.LoseNextReply = true;
         Assert.Equal(1, (await writer.RaiseEpochAsync(Log, new Term(1), Never)).Epoch);
         _store.LoseNextReply = true;
-        Assert.True(await writer.CreateSegmentAsync(Log, new Term(1), 0, Never));
+        Assert.True(await writer.CreateSegmentAsync(Log, new Term(1), 0, null, null, null, Never));
         _store.LoseNextReply = true;
         Assert.True(await writer.CompleteSegmentAsync(Log, new Term(1), 0, 3, Never));
         Assert.False(_store.LoseNextReply);

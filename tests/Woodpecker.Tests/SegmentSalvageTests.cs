@@ -57,9 +57,9 @@ public sealed class SegmentSalvageTests
         var log = await inspector.InspectAsync(TestLog.Name, Never);
         var salvage = new SegmentSalvage(inspector, test.Disk.Mount());
         var lost = new List<int>();
-        await foreach (var stretch in salvage.ReadAsync(log, log.Segments[0], Never))
+        await foreach (var stretch in SegmentSalvage.StretchesAsync(inspector, log, log.Segments[0], Never))
         {
-            lost.AddRange(stretch.Block is null ? Enumerable.Range((int)stretch.First.Entry, (int)stretch.Count) : []);
+            lost.AddRange(stretch.IsGap ? Enumerable.Range((int)stretch.First.Entry, (int)stretch.Count) : []);
         }
 
         return (lost, await salvage.RewriteAsync(

@@ -48,9 +48,6 @@ public sealed class MemoryBudget
     /// <summary>The memory for the requests, responses and streams of clients.</summary>
     public MessageRoom Messages { get; init; } = MessageRoom.Unbounded;
 
-    /// <summary>Never called. Kept for programs written against earlier releases.</summary>
-    public Action<long> Released { get; init; } = static _ => { };
-
     public long UsedBytes => _usedBytes();
 
     /// <summary>The total of all reservations: the engine's own memory, managed and native, without that of a host program.</summary>

@@ -6,6 +6,4 @@ public readonly record struct SearchCost(long DistancesComputed, long RowsVisibl
     public static SearchCost operator +(SearchCost a, SearchCost b) =>
         new(a.DistancesComputed + b.DistancesComputed, a.RowsVisible + b.RowsVisible,
             a.GrowingSegments + b.GrowingSegments, a.SealedSegments + b.SealedSegments);
-
-    public static SearchCost Add(SearchCost left, SearchCost right) => left + right;
 }

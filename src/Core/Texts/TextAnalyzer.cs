@@ -41,10 +41,6 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     /// <summary>The tokens with their positions.</summary>
     public IEnumerable<(string Token, int Place)> Places(string text) => analyze(text).Select(t => (t.Text, t.Position));
 
-    /// <summary>The tokens with their positions and their offsets in the text.</summary>
-    public IEnumerable<(string Token, int Word, int Start, int Length)> Spans(string text) =>
-        analyze(text).Select(t => (t.Text, t.Position, t.Start, t.Length));
-
     /// <summary>The terms that a text index holds besides the tokens of <see cref="ForIndexing"/>.</summary>
     internal IEnumerable<(string Token, int Place)> LiteralTerms(string text) =>
         Phrases is { } rules && rules.CharacterTerms(text).Any() ? PhraseRules.TermsOf(rules.Literal(text)) : [];

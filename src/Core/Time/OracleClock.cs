@@ -15,11 +15,6 @@ public sealed class OracleClock(ITimestampOracle oracle, TimeProvider time)
     /// <summary>A timestamp above all that the oracle granted before this clock was created. Zero until the oracle has answered.</summary>
     internal Timestamp FirstGrant => Volatile.Read(ref _first)?.Timestamp ?? Timestamp.Zero;
 
-    /// <summary>Now, in whole milliseconds.</summary>
-    /// <param name="reckonedFor">How old the grant may be that it is reckoned from. An older one serves only while the oracle does not
-    /// answer.</param>
-    public async ValueTask<Timestamp> NowAsync(TimeSpan reckonedFor, CancellationToken ct) => NowBy(await RecentAsync(reckonedFor, ct));
-
     /// <summary>
     /// A timestamp that covers all that the oracle granted more than <paramref name="age"/> ago. Subtracting the age from the present would
     /// not do: a new coordinator starts seconds ahead of its predecessor, and then runs at half speed until the wall clock has caught up.

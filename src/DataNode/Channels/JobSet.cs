@@ -11,8 +11,7 @@ internal abstract record JobOutcome
     {
     }
 
-    /// <param name="WasCommitted">False if the segment has been dropped or compacted.</param>
-    public sealed record SegmentDone(Shard Shard, WriteBuffer Buffer, bool WasCommitted) : JobOutcome;
+    public sealed record SegmentDone(Shard Shard, WriteBuffer Buffer) : JobOutcome;
 
     public sealed record DeletesDone(Shard Shard) : JobOutcome;
 

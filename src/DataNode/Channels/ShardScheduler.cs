@@ -56,7 +56,8 @@ internal sealed class ShardScheduler(
             {
                 if (buffer is not null)
                 {
-                    return new JobOutcome.SegmentDone(shard, buffer, await context.Flusher.FlushAsync(lease, shard.Channel, buffer, ct));
+                    await context.Flusher.FlushAsync(lease, shard.Channel, buffer, ct);
+                    return new JobOutcome.SegmentDone(shard, buffer);
                 }
 
                 await (shard.IsDropped || deletes is null

@@ -15,7 +15,7 @@ internal readonly record struct BufferedDelete(PartitionId Partition, Column Key
 
 /// <summary>The contents of one delete file: all of the shard's deletes at positions in [From, Until).</summary>
 internal sealed record PendingDeletes(
-    List<BufferedDelete> Deletes, long Count, LogPosition From, LogPosition Until, Timestamp MaxTick, ResumePoint ResumeFrom);
+    List<BufferedDelete> Deletes, LogPosition From, LogPosition Until, Timestamp MaxTick, ResumePoint ResumeFrom);
 
 /// <summary>Buffers a shard's deletes until their file is committed. The checkpoint may not pass the first of them (S7).</summary>
 internal sealed class DeleteBuffer(Reservation memory) : IDisposable
@@ -56,7 +56,7 @@ internal sealed class DeleteBuffer(Reservation memory) : IDisposable
     /// <summary>Moves the buffered deletes into a batch. Only one batch may be in flight.</summary>
     public PendingDeletes TakeBatch()
     {
-        InFlight = new PendingDeletes(_buffered, Count, _from, _until, _maxTick, _resumeFrom);
+        InFlight = new PendingDeletes(_buffered, _from, _until, _maxTick, _resumeFrom);
         _buffered = [];
         _maxTick = default;
         Count = 0;

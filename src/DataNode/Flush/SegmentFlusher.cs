@@ -24,14 +24,14 @@ internal sealed class SegmentFlusher(
     SegmentReplay replay, EvictedRows evicted, LiveAttempts live, MemoryQuota budget,
     MemoryQuota slots, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
 {
-    /// <returns>False if the segment has been dropped or compacted.</returns>
-    public async Task<bool> FlushAsync(ChannelLease lease, VChannel channel, WriteBuffer buffer, CancellationToken ct)
+    public async Task FlushAsync(ChannelLease lease, VChannel channel, WriteBuffer buffer, CancellationToken ct)
     {
         using var turn = buffer is { IsEvicted: true, IsDiscarded: false, Rows: > 0 } ? evicted.Enqueue(lease, channel, buffer) : null;
         using var slot = await slots.ReserveAsync(1, ct);
         if (buffer.Rows == 0 || buffer.IsDiscarded)
         {
-            return await CommitAsync(lease, channel, CreateRecord(channel, buffer, SegmentState.Dropped), ct);
+            await CommitAsync(lease, channel, CreateRecord(channel, buffer, SegmentState.Dropped), ct);
+            return;
         }
 
         var startedAt = time.GetTimestamp();
@@ -39,7 +39,7 @@ internal sealed class SegmentFlusher(
         var rows = turn is null ? buffer.Read() : await TryReplayAsync(record, turn, ct);
         if (rows is null)
         {
-            return false;
+            return;
         }
 
         using var attempt = live.Begin();
@@ -47,14 +47,11 @@ internal sealed class SegmentFlusher(
         rows = null; // Replayed rows must not stay in memory while commits are slow.
         turn?.Dispose();
         slot.Dispose(); // The commits of many small segments then share their metadata writes.
-        var committed = await CommitAsync(lease, channel, record, ct);
-        if (committed)
+        if (await CommitAsync(lease, channel, record, ct))
         {
             Log.SegmentFlushed(log, record.Id, channel, record.Rows, record.Bytes);
             metrics.Flushed("insert", record.Rows, record.Bytes, time.GetElapsedTime(startedAt));
         }
-
-        return committed;
     }
 
     /// <summary>

@@ -117,7 +117,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         if (file.Matched is not null)
         {
             // The file came from a merge, which may have dropped deletes. The replay restores them, so the counts need not match.
-            return new PendingDeletes(deletes, count, file.From, file.Until, file.MaxTick, default);
+            return new PendingDeletes(deletes, file.From, file.Until, file.MaxTick, default);
         }
 
         var first = 0;
@@ -128,7 +128,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         }
 
         return count == file.Deletes
-            ? new PendingDeletes([.. deletes.Skip(first)], count, file.From, file.Until, file.MaxTick, default)
+            ? new PendingDeletes([.. deletes.Skip(first)], file.From, file.Until, file.MaxTick, default)
             : throw MiniMilvusException.Corrupted(
                 $"{file.Path}: expected {file.Deletes} deletes between {file.From} and {file.Until}, found {count} on replay (T4)");
     }

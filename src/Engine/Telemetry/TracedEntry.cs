@@ -16,8 +16,6 @@ internal sealed class TracedEntry(string log, LogMessage message)
 
     public LogPosition Position { get; } = message.Position;
 
-    public string Log => log;
-
     public string Shard { get; } = message.Channel?.Name ?? log;
 
     public Timestamp Tick { get; } = message.TimeTick;

@@ -30,9 +30,6 @@ public readonly record struct VectorSpace
     /// <summary>The number of elements in a vector.</summary>
     public int Dimension { get; }
 
-    /// <summary>True if a larger reported score is better (IP, COSINE); false for L2.</summary>
-    public bool LargerScoreIsBetter => Metric != MetricType.L2;
-
     /// <summary>The internal distance between two raw vectors. Slow for cosine, because it computes both norms.</summary>
     public float Distance(ReadOnlySpan<float> a, ReadOnlySpan<float> b) => Metric switch
     {

@@ -71,9 +71,6 @@ public sealed class IndexFormat
     /// <summary>The options of the graph that serves a segment until its file is built. Null if the field has no dense vectors.</summary>
     public Func<IndexKind, HnswOptions>? GrowingGraph { get; private init; }
 
-    /// <summary>False for every format. Kept for programs written against 0.4.0.</summary>
-    public bool GrowsInFullPrecision { get; }
-
     /// <summary>
     /// Returns the file format of an index, or null if the index has no file. In that case, a query node scans the column or indexes it in
     /// memory.

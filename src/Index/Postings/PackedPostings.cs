@@ -80,9 +80,6 @@ public sealed class PackedPostings
     /// <summary>The number of rows that contain a term: its document frequency.</summary>
     public int CountRows(uint term) => Find(term) is >= 0 and var offset ? ListAt(offset).Count : 0;
 
-    /// <summary>Counts the rows that contain a term, considering only those set in the given bitmap of this block's rows.</summary>
-    public int CountRows(uint term, ReadOnlySpan<ulong> among) => Find(term) is >= 0 and var offset ? ListAt(offset).CountAmong(among) : 0;
-
     /// <summary>The statistics of the rows in a bitmap. Searches share them until a delete changes the bitmap.</summary>
     internal LiveCounts CountsAmong(ReadOnlySpan<ulong> live) =>
         _liveCounts is { } known && known.IsOf(live) ? known : _liveCounts = new LiveCounts(this, live);

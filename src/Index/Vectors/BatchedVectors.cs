@@ -37,15 +37,6 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         Append(new Batch(rows, null, valid, _count), rows.Length / dimension);
     }
 
-    /// <summary>
-    /// Appends narrow (float16, bfloat16 or int8) rows without converting them to floats. A source may mix narrow and float batches.
-    /// </summary>
-    public void Append(NarrowVectorColumn rows)
-    {
-        ArgumentOutOfRangeException.ThrowIfNotEqual(rows.Dim, Space.Dimension);
-        Append(new Batch(default, rows, rows.Valid, _count), rows.Count);
-    }
-
     /// <summary>Publishes the rows of a block up to segment row <paramref name="end"/>. The block is new, or the last one grown.</summary>
     internal void Extend(Column block, int firstRow, int end)
     {

@@ -22,9 +22,6 @@ internal sealed class LogView(string name)
 
     public LogMarks Marks { get; private set; }
 
-    /// <summary>Entries that viewers have not been shown, since the last frame.</summary>
-    public IReadOnlyList<EntryView> Fresh => _fresh;
-
     public IEnumerable<EntryView> Entries => _entries;
 
     public void Raise(LogMarks marks) => Marks = Marks.Raise(marks);

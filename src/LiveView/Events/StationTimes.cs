@@ -26,8 +26,6 @@ internal sealed class StationTimes(StationWay way)
         return true;
     }
 
-    public bool Has(Station station) => _reached[StationTable.Of(station).Number - 1] != 0;
-
     /// <summary>Those that were reached, in the order of the way.</summary>
     public IEnumerable<(StationDefinition Station, long At)> Reached => ByWay[(int)way].Zip(_reached).Where(r => r.Second != 0);
 

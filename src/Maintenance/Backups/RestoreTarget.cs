@@ -49,14 +49,10 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
         CallAsync(o => _service.DescribeCollectionAsync(new() { DbName = database, CollectionName = name }, o), r => r.Status, ct);
 
     /// <param name="name">The name to give it, instead of the one in the record.</param>
-    /// <param name="collection">Its schema, shards, partitions and indexes.</param>
+    /// <param name="collection">Its schema, partitions and indexes.</param>
     /// <param name="more">
     /// Properties in addition to its own. The time to live is omitted: rows must not expire before they are counted.
     /// </param>
-    public Task CreateAsync(
-        string name, CollectionRecord collection, IEnumerable<KeyValuePair<string, string>> more, CancellationToken ct) =>
-        CreateAsync(name, collection, more, collection.Channels.Length, ct);
-
     internal async Task CreateAsync(
         string name, CollectionRecord collection, IEnumerable<KeyValuePair<string, string>> more, int shards, CancellationToken ct)
     {

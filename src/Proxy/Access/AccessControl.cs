@@ -37,11 +37,7 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
     /// What clients send as "authorization": user:password in Base64, with or without "Basic ", or as it is behind "Bearer ".
     /// </param>
     /// <param name="sender">Where the call comes from.</param>
-    /// <returns>The user; null when the credentials are no good.</returns>
-    public async ValueTask<string?> AuthenticateAsync(string credentials, string sender, CancellationToken ct) =>
-        (await LogInAsync(credentials, sender, ct))?.User;
-
-    /// <inheritdoc cref="AuthenticateAsync"/>
+    /// <returns>Null if the credentials are invalid.</returns>
     public async ValueTask<UserLogin?> LogInAsync(string credentials, string sender, CancellationToken ct)
     {
         const string basic = "Basic ", bearer = "Bearer ";

@@ -66,10 +66,6 @@ public static class CompactionPlanner
         }
     }
 
-    /// <summary>Like the other overload, for a server without a default retention period.</summary>
-    public static Func<PartitionId, PartitionId> HomesOf(CollectionRecord collection, CompactionOptions options, Timestamp now) =>
-        HomesOf(collection, options, now, now.Minus(RetentionPeriod.Of(collection, TimeSpan.Zero)));
-
     /// <summary>
     /// Maps an imported part to its partition once no read or fork can precede the import. Only the part records when its rows became
     /// visible, so merging it into the partition ends the history before that time (S12, F5).

@@ -70,13 +70,11 @@ public sealed partial class CachingObjectStore : IObjectStore, IDisposable
         }
     }
 
-    /// <summary>Lists the cached files without reading them. A failing disk is not an error.</summary>
+    /// <summary>
+    /// Lists the cached files without reading them, and deletes those of any other deployment, where the same keys name different objects.
+    /// A failing disk is not an error.
+    /// </summary>
     /// <param name="disk">Null for a diskless cache. Only one cache at a time may use it.</param>
-    public static ValueTask<CachingObjectStore> OpenAsync(
-        IObjectStore bucket, IDisk? disk, CacheOptions options, TimeProvider time, ILogger logger, CancellationToken ct) =>
-        OpenAsync(bucket, "", disk, options, time, logger, ct);
-
-    /// <summary>Also deletes files cached for any other deployment, where the same keys name different objects.</summary>
     public static async ValueTask<CachingObjectStore> OpenAsync(
         IObjectStore bucket, string deployment, IDisk? disk, CacheOptions options, TimeProvider time, ILogger logger, CancellationToken ct)
     {

@@ -63,9 +63,6 @@ public static class CatalogCodec
     public static ReadOnlyMemory<byte> Encode(ResourceGroups record) =>
         JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.ResourceGroups);
 
-    public static ReadOnlyMemory<byte> Encode(DdlCommand command) =>
-        JsonSerializer.SerializeToUtf8Bytes(command, CatalogJson.Default.DdlCommand);
-
     public static ReadOnlyMemory<byte> Encode(long number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 
     public static DatabaseRecord Database(MetaEntry entry) => Decode(entry, CatalogJson.Default.DatabaseRecord);
@@ -101,8 +98,6 @@ public static class CatalogCodec
         Decode(entry, CatalogJson.Default.SubscriptionRecord) with { CreateRevision = entry.CreateRevision };
 
     public static ResourceGroups ResourceGroups(MetaEntry entry) => Decode(entry, CatalogJson.Default.ResourceGroups);
-
-    public static DdlCommand Command(MetaEntry entry) => Decode(entry, CatalogJson.Default.DdlCommand);
 
     public static long Number(MetaEntry entry) =>
         long.TryParse(entry.Value.Span, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)

@@ -15,8 +15,6 @@ internal sealed class EtcdKeys(string root)
     private const char BeforeAll = '\0';
     private const char AfterAll = '\x7f';
 
-    public string Root => root;
-
     /// <summary>Written to move every watch of the deployment on (see <see cref="EtcdBeacon"/>).</summary>
     public ByteString Beacon { get; } = Encode($"{root}{BeforeAll}watch");
 

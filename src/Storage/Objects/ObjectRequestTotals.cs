@@ -13,8 +13,4 @@ public readonly record struct ObjectRequestTotals(
     public static ObjectRequestTotals operator -(ObjectRequestTotals a, ObjectRequestTotals b) => new(
         a.Puts - b.Puts, a.Gets - b.Gets, a.Heads - b.Heads, a.Lists - b.Lists, a.Deletes - b.Deletes, a.Failed - b.Failed,
         a.PutBytes - b.PutBytes, a.GetBytes - b.GetBytes);
-
-    public static ObjectRequestTotals Add(ObjectRequestTotals left, ObjectRequestTotals right) => left + right;
-
-    public static ObjectRequestTotals Subtract(ObjectRequestTotals left, ObjectRequestTotals right) => left - right;
 }

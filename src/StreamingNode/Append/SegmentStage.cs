@@ -17,8 +17,6 @@ internal sealed class SegmentStage(
     /// <summary>The next segment of a partition, from the start of its registration until its first row.</summary>
     private readonly Dictionary<(VChannel Shard, PartitionId Partition, int SchemaVersion), Task<SegmentId>> _registered = [];
 
-    public IReadOnlyDictionary<VChannel, ShardState> Shards => shards;
-
     /// <summary>Throws if the request must be rejected. Has no side effects.</summary>
     public void Check(VChannel channel, ImmutableArray<MessageBody> bodies)
     {

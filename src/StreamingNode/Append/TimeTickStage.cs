@@ -32,8 +32,6 @@ internal sealed class TimeTickStage(PChannel channel, Term term, ITimestampOracl
 
         public Timestamp First => range.First;
 
-        public int Left => range.Count - _used;
-
         public Timestamp Next() => stage.Last = range[_used++];
     }
 }

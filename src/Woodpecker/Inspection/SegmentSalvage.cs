@@ -26,10 +26,6 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
     private const int PlaceholdersPerBlock = 4096;
     private const int CopyBufferBytes = 1024 * 1024;
 
-    /// <summary>Returns the surviving and lost ranges in order, up to the segment's end or the confirmed position.</summary>
-    public IAsyncEnumerable<SalvagedStretch> ReadAsync(LogInspection log, SegmentInspection segment, CancellationToken ct) =>
-        StretchesAsync(logs, log, segment, ct).Select(s => new SalvagedStretch(s.First, s.Count, s.IsGap ? null : s.Blocks[0]));
-
     /// <summary>Replaces the segment's file with a repaired one, and keeps a backup of the damaged file.</summary>
     /// <param name="replace">
     /// Returns the replacement for the entry at a position, or null to keep the entry. Must not return null for a lost entry.

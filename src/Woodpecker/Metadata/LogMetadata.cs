@@ -170,9 +170,6 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
     public async ValueTask RequireStillOwnedAsync(string log, Term term, CancellationToken ct) =>
         await RetryAsync($"lookup of the owner of log '{log}'", async _ => await RequireOwnedAsync(log, term, ct), ct);
 
-    public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, CancellationToken ct) =>
-        CreateSegmentAsync(log, term, segment, fencingToken: null, replicas: null, budgetFullAt: null, ct);
-
     /// <param name="fencingToken">The <see cref="LogLockRecord.FencingToken"/>, if the log is fenced by a lock.</param>
     /// <param name="replicas">The replica set, if the segment is written to log stores.</param>
     public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, long? fencingToken, string? replicas,

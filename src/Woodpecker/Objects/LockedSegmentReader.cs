@@ -23,10 +23,6 @@ internal sealed class LockedSegmentReader(ObjectSegmentReader objects, LogMetada
     private LogPosition _callerConfirmed;
     private long _refreshedAt = time.GetTimestamp();
 
-    public long BlockNumber => objects.BlockNumber;
-
-    public long NextEntry => objects.NextEntry;
-
     public void SetConfirmed(LogPosition confirmed)
     {
         _callerConfirmed = confirmed;

@@ -16,8 +16,6 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
     private IReadOnlyList<LogStoreInfo>? _cachedStores;
     private long _cachedAt;
 
-    public ILogStore Connect(string id) => stores.Connect(id);
-
     public ValueTask<IReadOnlyList<StoreCandidate>> ListAsync(CancellationToken ct) => ListAsync(TimeSpan.Zero, ct);
 
     /// <summary>

@@ -124,13 +124,6 @@ internal sealed class LogWriter : ILogWriter
         return queued;
     }
 
-    /// <summary>Obsolete: appends an entry without backpressure.</summary>
-    public async ValueTask<PendingAppend> EnqueueOwedAsync(ReadOnlyMemory<byte> entry, CancellationToken ct) =>
-        (await AppendBatchAsync([entry], isRefusable: false, ct))[0];
-
-    /// <summary>Obsolete: throws if a batch would be rejected for lack of memory or disk space.</summary>
-    public void RequireRoom() => _admission.Admit(Log);
-
     public bool IsWaitingForSpace => _admission.IsWaitingForSpace;
 
     public ValueTask AdmitAsync(CancellationToken ct)

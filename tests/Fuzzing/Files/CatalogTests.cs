@@ -62,9 +62,6 @@ public sealed class CatalogTests
             new NodeSession(9, "querynode", "x"), new NodeSession(10, "datanode", ""), CatalogCodec.Encode, CatalogCodec.Session);
         var replicas = new ShardReplicas(Channel, [new ShardReplica(9, ReplicaState.Ready), new ShardReplica(10, ReplicaState.Loading)]);
         await RecordsAsync(replicas, replicas with { Replicas = [] }, CatalogCodec.Encode, CatalogCodec.Replicas);
-        await RecordsAsync<DdlCommand>(
-            new DropCollection("db", "books"), new CreateCollection("db", MessageTests.Schema, 2, ConsistencyLevel.Strong, Properties),
-            CatalogCodec.Encode, CatalogCodec.Command);
         await RecordsAsync(41L, 42L, CatalogCodec.Encode, CatalogCodec.Number);
     }
 

@@ -42,7 +42,7 @@ internal sealed class LazyNode : IAsyncDisposable
     {
         var bucket = new Bucket(world.Objects);
         var cache = await CachingObjectStore.OpenAsync(
-            bucket, disk, new CacheOptions { DiskBytesMax = diskBytes, MemoryBytesMax = 0 }, world.Time, new Journal(), default);
+            bucket, "", disk, new CacheOptions { DiskBytesMax = diskBytes, MemoryBytesMax = 0 }, world.Time, new Journal(), default);
         var node = new LazyNode(world, bucket, cache, options ?? new QueryNodeOptions());
         await node.Journal.WaitAsync(6001);
         return node;

@@ -40,8 +40,6 @@ internal ref struct MetaByteReader(ReadOnlySpan<byte> bytes, string where)
 {
     private ReadOnlySpan<byte> _rest = bytes;
 
-    public readonly int Remaining => _rest.Length;
-
     public byte Byte() => Take(1)[0];
 
     public int Int32() => BinaryPrimitives.ReadInt32LittleEndian(Take(4));

@@ -1,9 +1,10 @@
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Query;
 
-namespace MiniMilvus.Core.Query;
+namespace MiniMilvus.DataNode.Tests.Support;
 
-/// <summary>Where no query node is in reach.</summary>
-public sealed class NoGrowingGraphs : IGrowingGraphs
+/// <summary>A deployment in which no query node offers a graph.</summary>
+internal sealed class NoGrowingGraphs : IGrowingGraphs
 {
     public static NoGrowingGraphs Instance { get; } = new();
 
