@@ -33,12 +33,6 @@ public readonly record struct IndexSearch
     /// <summary>The request's options. <see cref="Ef"/> and <see cref="Farthest"/> hold the effective beam width and radius.</summary>
     public SearchOptions Options { get; init; }
 
-    /// <summary>An int8 graph (HNSW_SQ) reranks RefineK × k rows at full precision. Values below 1 count as 1.</summary>
-    public float RefineK { get => Options.RefineK; init => Options = Options with { RefineK = value }; }
-
-    /// <summary>The number of IVF lists to scan (Milvus: nprobe); 0 lets the index choose.</summary>
-    public int Probes { get => Options.Probes; init => Options = Options with { Probes = value }; }
-
     /// <summary>
     /// The radius of a range search; rows beyond it may be omitted. IVF scans until several consecutive lists have no match. A quantized
     /// graph traverses as usual but reranks fewer rows.

@@ -134,7 +134,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var hasByteQueries = field is { Type: DataType.SparseFloatVector or DataType.BinaryVector }
             && request.ByteQueries.Length == request.QueryCount;
         var isDense = field is { Type: DataType.FloatVector } && request.Queries.Length == (long)request.QueryCount * field.Dim;
-        if (!(isDense || hasByteQueries) || request.TopK < 1 || request.QueryCount < 1 || (request.IsPage && request.QueryCount != 1))
+        if (!(isDense || hasByteQueries) || request.TopK < 1 || request.QueryCount < 1
+            || (request.Options.IsPage && request.QueryCount != 1))
         {
             throw MiniMilvusException.Invalid(
                 $"search: expected top-k ≥ 1 and query vectors that match the field's type and dimension ({field?.Dim ?? 0}), "

@@ -386,7 +386,8 @@ public sealed class IndexTests
             var stats = default(SearchStats);
             var neighbors = new Neighbor[10];
             index.Search(
-                query, new IndexSearch(10, 64) { Path = SearchPath.Walk, Probes = 10 }, new HnswScratchPool(), neighbors, ref stats);
+                query, new IndexSearch(10, 64) { Path = SearchPath.Walk, Options = new() { Probes = 10 } },
+                new HnswScratchPool(), neighbors, ref stats);
             var near = neighbors.Select(x => (int)x.Key).ToHashSet();
             var truth = Enumerable.Range(0, vectors.Count).OrderBy(r => L2(query, vectors.Row(r))).Take(10);
             found += truth.Count(near.Contains);

@@ -110,8 +110,8 @@ public sealed class IndexFormatTests
     {
         TuningOptions.None => s_search,
         TuningOptions.Ef => new IndexSearch(s_search.K, 256) { Path = s_search.Path },
-        TuningOptions.RefineK => s_search with { RefineK = 3 },
-        TuningOptions.Probes => s_search with { Probes = 12 },
+        TuningOptions.RefineK => s_search with { Options = s_search.Options with { RefineK = 3 } },
+        TuningOptions.Probes => s_search with { Options = s_search.Options with { Probes = 12 } },
         _ => throw new NotSupportedException($"add a search that raises {option}"),
     };
 

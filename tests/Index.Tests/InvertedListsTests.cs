@@ -24,7 +24,8 @@ public sealed class InvertedListsTests
         foreach (int probes in (int[])[1, 10, 30, 100])
         {
             var stats = new SearchStats();
-            double recall = Data.Recall(lists, queries, new IndexSearch(K, 1) { Probes = probes, Path = SearchPath.Walk }, ref stats);
+            double recall = Data.Recall(lists, queries,
+                new IndexSearch(K, 1) { Path = SearchPath.Walk, Options = new() { Probes = probes } }, ref stats);
             Assert.Equal(0, stats.ExactScans);
             Assert.Equal(probes * Queries, stats.Hops);
             Assert.True(recall > last && stats.DistanceComputations > measured, $"{probes} lists: recall {recall} after {last}");
@@ -153,7 +154,8 @@ public sealed class InvertedListsTests
                 var results = new Neighbor[Math.Min(k, Rows)];
                 var stats = new SearchStats();
                 int count = lists.Search(
-                    query, new IndexSearch(k, 1) { RowLimit = limit, Probes = 1, Path = SearchPath.Walk }, _pool, results, ref stats);
+                    query, new IndexSearch(k, 1) { RowLimit = limit, Path = SearchPath.Walk, Options = new() { Probes = 1 } },
+                    _pool, results, ref stats);
                 Assert.Equal(Math.Min(k, Math.Min(limit, Rows)), count);
                 Assert.Equal(count, results[..count].DistinctBy(n => n.Key).Count(n => n.Key < limit));
             }
@@ -206,7 +208,8 @@ public sealed class InvertedListsTests
         {
             float[] query = [random.Next(12), random.Next(6), random.Next(6)];
             var (results, stats) = (new Neighbor[K], new SearchStats());
-            Assert.Equal(K, lists.Search(query, new IndexSearch(K, 1) { Path = SearchPath.Walk, Probes = 20 }, _pool, results, ref stats));
+            Assert.Equal(K, lists.Search(query,
+                new IndexSearch(K, 1) { Path = SearchPath.Walk, Options = new() { Probes = 20 } }, _pool, results, ref stats));
             Assert.Equal(ExactScan.Search(source, query, K), results);
         }
     }

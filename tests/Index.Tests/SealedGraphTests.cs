@@ -30,7 +30,8 @@ public sealed class SealedGraphTests
         SealedGraph graph = Seal(source, quantize);
         var stats = new SearchStats();
         double recall = Data.Recall(
-            graph, Data.Clustered(2, Queries, dimension), new IndexSearch(K, 64) { Path = SearchPath.Walk, RefineK = 6 }, ref stats);
+            graph, Data.Clustered(2, Queries, dimension),
+            new IndexSearch(K, 64) { Path = SearchPath.Walk, Options = new() { RefineK = 6 } }, ref stats);
         Assert.True(recall >= 0.95, $"recall {recall}");
         Assert.Equal(0, stats.ExactScans);
         Assert.InRange(stats.DistanceComputations, Queries * 64, Queries * Rows / 2);
@@ -79,7 +80,7 @@ public sealed class SealedGraphTests
         var stats = new SearchStats();
         double recall = Data.Recall(
             Seal(Data.Flat(MetricType.L2, dimension, values), quantize: true), Data.Clustered(2, Queries, dimension),
-            new IndexSearch(K, 64) { Path = SearchPath.Walk, RefineK = 6 }, ref stats);
+            new IndexSearch(K, 64) { Path = SearchPath.Walk, Options = new() { RefineK = 6 } }, ref stats);
         Assert.True(recall >= 0.95, $"recall {recall}");
     }
 
@@ -265,7 +266,8 @@ public sealed class SealedGraphTests
             float[] query = [random.Next(12), random.Next(6), random.Next(6)];
             var results = new Neighbor[K];
             Assert.Equal(
-                K, graph.Search(query, new IndexSearch(K, 800) { Path = SearchPath.Walk, RefineK = 80 }, _pool, results, ref stats));
+                K, graph.Search(query,
+                    new IndexSearch(K, 800) { Path = SearchPath.Walk, Options = new() { RefineK = 80 } }, _pool, results, ref stats));
             Assert.Equal(ExactScan.Search(source, query, K), results);
         }
     }

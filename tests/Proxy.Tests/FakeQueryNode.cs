@@ -59,7 +59,8 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
                     : Score(query, Floats(r.Batch.Find(request.VectorField)!).Row(r.Row), request.Metric)));
             var ordered = (request.Metric == MetricType.L2 ? scored.OrderBy(s => s.Score) : scored.OrderByDescending(s => s.Score))
                 .ThenBy(s => s.Batch.KeyAt(s.Row));
-            var best = ordered.Where(s => request.After is not { } after || IsBehind(after, s.Score, s.Batch.KeyAt(s.Row), request.Metric))
+            var best = ordered
+                .Where(s => request.Options.After is not { } after || IsBehind(after, s.Score, s.Batch.KeyAt(s.Row), request.Metric))
                 .Take(request.TopK).ToList();
             counts.Add(best.Count);
             hits.AddRange(best);

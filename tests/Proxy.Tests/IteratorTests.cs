@@ -53,7 +53,7 @@ public sealed class IteratorTests
         var searches = world.Node.Searches;
         Assert.False(searches[0].IsExact);
         Assert.All(searches.Skip(1), s => Assert.Equal((true, searches[1].Guarantee), (s.IsExact, s.Guarantee)));
-        Assert.All(searches, s => Assert.True(s.IsPage));
+        Assert.All(searches, s => Assert.True(s.Options.IsPage));
     }
 
     [Fact]

@@ -108,7 +108,7 @@ public sealed class OffsetPageTests
             Longs("n", [.. ids.Select(id => id * 7 % Groups)]), Texts("note", [.. ids.Select(id => $"note {id}")]));
         Ok((await world.Service.Insert(insert, world.Call())).Status);
         world.Node.Misses = (search, key) =>
-            search.TopK < 100 && new Random((search.TopK * 997) + search.Ef + (int)key.Number).Next(8) == 0;
+            search.TopK < 100 && new Random((search.TopK * 997) + search.Options.Ef + (int)key.Number).Next(8) == 0;
         return world;
     }
 

@@ -114,7 +114,9 @@ public sealed class SearchTests
         var result = await world.Service.Search(request, world.Call());
         Ok(result.Status);
         var sent = world.Node.Searches[0];
-        Assert.Equal((5, 99, 0.2f, 0.9f, true), (sent.TopK, sent.Ef, sent.Radius, sent.RangeFilter, sent.IgnoreGrowing));
+        Assert.Equal(
+            (5, 99, 0.2f, 0.9f, true),
+            (sent.TopK, sent.Options.Ef, sent.Options.Radius, sent.Options.RangeFilter, sent.Options.IgnoreGrowing));
         Assert.Contains("[1, 2, 3, 4, 5]", sent.Filter, StringComparison.Ordinal);
         Assert.Equal([2L], result.Results.Topks);
         Assert.All(result.Results.Scores, s => Assert.Equal(MathF.Round(s, 2), s));
@@ -149,7 +151,7 @@ public sealed class SearchTests
             SearchOf("c", [3, 1], 10, ("params", $$"""{"ef": {{ef}}, "refine_k": 2.5, "nprobe": 8}""")), world.Call());
         Ok(result.Status);
         var sent = world.Node.Searches.Single();
-        Assert.Equal((expected, 8, 2.5f), (sent.Ef, sent.Probes, sent.RefineK));
+        Assert.Equal((expected, 8, 2.5f), (sent.Options.Ef, sent.Options.Probes, sent.Options.RefineK));
     }
 
     [Fact]

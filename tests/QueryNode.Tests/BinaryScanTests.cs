@@ -47,8 +47,7 @@ public sealed class BinaryScanTests
                     QueryCount = 1,
                     ByteQueries = [query],
                     Filter = divisor == 1 ? request.Filter : $"id % {divisor} == 0",
-                    Radius = radius,
-                    RangeFilter = rangeFilter,
+                    Options = new() { Radius = radius, RangeFilter = rangeFilter },
                 });
                 Assert.Equal(expected.Take(k), World.Keys(found.Keys).Zip(found.Scores));
             }

@@ -70,8 +70,14 @@ public sealed class BlockMaxTests
                 // The next page of an iterator, or a range whose bounds are exactly the scores of rows.
                 request = request with { ByteQueries = [request.ByteQueries[0]], QueryCount = 1 };
                 Compare(random.Next(2) == 0
-                    ? request with { IsPage = true, After = new SearchPlace(first[^1].Score, first[^1].Row.Key) }
-                    : request with { Radius = first[^1].Score, RangeFilter = first[first.Count / 4].Score });
+                    ? request with
+                    {
+                        Options = request.Options with { IsPage = true, After = new SearchPlace(first[^1].Score, first[^1].Row.Key) },
+                    }
+                    : request with
+                    {
+                        Options = request.Options with { Radius = first[^1].Score, RangeFilter = first[first.Count / 4].Score },
+                    });
             }
 
             (ByteSearch Scanned, ByteSearch Pruned) Compare(SearchRequest asked)

@@ -27,8 +27,9 @@ public sealed class ByteVectorTests
         Assert.Equal([12f, 6f], found.Scores.ToArray());
         Assert.Equal([2], World.Keys((await SearchAsync(world, 1, r => r)).Keys));
         Assert.Equal([1], World.Keys((await SearchAsync(world, 10, r => r with { Filter = "id != 2" })).Keys));
-        Assert.Equal([2, 1], World.Keys((await SearchAsync(world, 10, r => r with { Radius = 2, RangeFilter = 12 })).Keys));
-        Assert.Equal([2], World.Keys((await SearchAsync(world, 10, r => r with { Radius = 6 })).Keys));
+        Assert.Equal([2, 1], World.Keys((await SearchAsync(world, 10,
+            r => r with { Options = new() { Radius = 2, RangeFilter = 12 } })).Keys));
+        Assert.Equal([2], World.Keys((await SearchAsync(world, 10, r => r with { Options = new() { Radius = 6 } })).Keys));
     }
 
     [Fact]
@@ -76,7 +77,8 @@ public sealed class ByteVectorTests
         var near = await SearchAsync(world, 10, r => r with { Metric = MetricType.Hamming, ByteQueries = [query] });
         Assert.Equal([1, 2, 3], World.Keys(near.Keys));
         Assert.Equal([1f, 2f, 3f], near.Scores.ToArray());
-        near = await SearchAsync(world, 2, r => r with { Metric = MetricType.Jaccard, ByteQueries = [query], Radius = 1 });
+        near = await SearchAsync(world, 2,
+            r => r with { Metric = MetricType.Jaccard, ByteQueries = [query], Options = new() { Radius = 1 } });
         Assert.Equal([1, 2], World.Keys(near.Keys));
         Assert.Equal([1 - (2f / 3), 1 - (3f / 5)], near.Scores.ToArray());
         near = await SearchAsync(world, 3, r => r with { Metric = MetricType.Jaccard, ByteQueries = [new byte[2]] });
@@ -120,7 +122,7 @@ public sealed class ByteVectorTests
         SearchPlace? after = null;
         for (var page = 0; page < 5; page++)
         {
-            var result = await SearchAsync(world, 1, r => r with { IsPage = true, After = after });
+            var result = await SearchAsync(world, 1, r => r with { Options = new() { IsPage = true, After = after } });
             found.AddRange(World.Keys(result.Keys));
             after = result.Scores.IsEmpty ? after : new SearchPlace(result.Scores[0], new PrimaryKey(found[^1]));
         }

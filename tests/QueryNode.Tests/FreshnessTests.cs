@@ -178,7 +178,7 @@ public sealed class FreshnessTests
         world.Insert(10, [1, 2]);
         world.Insert(11, [3], segment: 2, partition: World.Other);
         world.Insert(12, [4], segment: 1);
-        var sealedOnly = await world.SearchAsync(12, World.VectorOf(1), change: r => r with { IgnoreGrowing = true });
+        var sealedOnly = await world.SearchAsync(12, World.VectorOf(1), change: r => r with { Options = new() { IgnoreGrowing = true } });
         Assert.Empty(sealedOnly.Scores);
         Assert.Empty(await world.KeysAsync(12, change: r => r with { IgnoreGrowing = true }));
         Assert.Equal([3], await world.KeysAsync(12, change: r => r with { Partitions = [World.Other] }));

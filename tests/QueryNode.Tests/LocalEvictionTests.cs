@@ -24,7 +24,8 @@ public sealed class LocalEvictionTests
         Assert.Equal(World.Keys(before.Keys), World.Keys(after.Keys));
         Assert.Equal((before.Cost, bytes), (after.Cost, world.Node.SealedBytes));
 
-        Task<SearchResult> SearchAsync() => world.SearchAsync(50, World.VectorOf(7), change: r => r with { Probes = 1 });
+        Task<SearchResult> SearchAsync() => world.SearchAsync(50, World.VectorOf(7),
+            change: r => r with { Options = new() { Probes = 1 } });
     }
 
     [Fact]

@@ -73,7 +73,7 @@ public sealed class MappedFileTests
         var costs = new List<long>();
         foreach (var probes in (int[])[1, 3, 7])
         {
-            var found = await world.SearchAsync(21, World.VectorOf(150), change: r => r with { Probes = probes });
+            var found = await world.SearchAsync(21, World.VectorOf(150), change: r => r with { Options = new() { Probes = probes } });
             Assert.Equal(10, found.Scores.Length);
             costs.Add(found.Cost.DistancesComputed);
         }
@@ -323,7 +323,7 @@ public sealed class MappedFileTests
     private static async Task<string> AnswerAsync(World world, QueryNodeRole? node = null)
     {
         var found = await world.SearchAsync(21, [.. World.VectorOf(1000), .. World.VectorOf(1001)], 10, node: node,
-            change: r => r with { OutputFields = [World.Id, World.Vector], Probes = 3 });
+            change: r => r with { OutputFields = [World.Id, World.Vector], Options = new() { Probes = 3 } });
         var vectors = ((Core.Rows.FloatVectorColumn)found.Columns[1]).Values.ToArray();
         return $"{string.Join(',', World.Keys(found.Keys))} {string.Join(',', found.Scores)} {string.Join(',', vectors)}";
     }

@@ -52,7 +52,7 @@ public sealed class NullableVectorTests
         Assert.Equal(wanted.Where(i => i < 100), World.Keys((await world.SearchAsync(390, zero, 99, "id < 100", In(s_dense))).Keys));
         Assert.Equal(wanted.Take(5), World.Keys((await world.SearchAsync(390, zero, 5, change: r => In(s_dense)(r) with
         {
-            IsPage = true,
+            Options = new() { IsPage = true },
         })).Keys));
         var bits = InBytes(s_bits, MetricType.Hamming, new byte[1]);
         Assert.Equal(wanted.Take(7), World.Keys((await world.SearchAsync(390, zero, 7, change: bits)).Keys));

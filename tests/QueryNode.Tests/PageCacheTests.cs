@@ -20,7 +20,7 @@ public sealed class PageCacheTests
         ["vector"] = r => r with { Queries = World.VectorOf(-6) },
         ["filter"] = r => r with { Filter = "age < 50" },
         ["metric"] = r => r with { Metric = MetricType.IP },
-        ["radius"] = r => r with { Radius = 3 },
+        ["radius"] = r => r with { Options = r.Options with { Radius = 3 } },
         ["partition"] = r => r with { Partitions = [World.Partition] },
         ["timestamp"] = r => r with { Guarantee = new Timestamp(r.Guarantee.Value - 1) },
         ["cut"] = r => r with { Cut = new(ReadCut.None.Confirmed.Add(r.Channels[0], new Timestamp(r.Guarantee.Value - 1))) },
@@ -216,7 +216,7 @@ public sealed class PageCacheTests
     private static Task<SearchResult> PageAsync(World world, SearchPlace? after, Func<SearchRequest, SearchRequest>? change = null) =>
         world.SearchAsync(At, World.VectorOf(-5), Size, change: request =>
         {
-            var page = request with { IsPage = true, IsExact = true, After = after };
+            var page = request with { IsExact = true, Options = request.Options with { IsPage = true, After = after } };
             return change?.Invoke(page) ?? page;
         });
 

@@ -31,7 +31,8 @@ public sealed class PageTests
         while (true)
         {
             var page = await world.SearchAsync(
-                60, World.VectorOf(-5), size, "age < 90", r => r with { IsPage = true, After = after, Metric = metric });
+                60, World.VectorOf(-5), size, "age < 90",
+                r => r with { Metric = metric, Options = new() { IsPage = true, After = after } });
             if (page.Scores.IsEmpty)
             {
                 break;
@@ -53,10 +54,11 @@ public sealed class PageTests
         await using var world = await World.ReadyAsync();
         world.Insert(10, [1, 2, 3]);
         world.Tick(20);
-        var first = await world.SearchAsync(20, World.VectorOf(2), 1, change: r => r with { IsPage = true });
+        var first = await world.SearchAsync(20, World.VectorOf(2), 1, change: r => r with { Options = new() { IsPage = true } });
         Assert.Equal([2L], World.Keys(first.Keys));
         var after = new SearchPlace(first.Scores[0], null);
-        var rest = await world.SearchAsync(20, World.VectorOf(2), 9, change: r => r with { IsPage = true, After = after });
+        var rest = await world.SearchAsync(20, World.VectorOf(2), 9,
+            change: r => r with { Options = new() { IsPage = true, After = after } });
         Assert.Equal([1L, 3], World.Keys(rest.Keys).Order());
     }
 }

@@ -69,8 +69,12 @@ public sealed class PostingTests
             var (field, metric) = isRanked ? (s_counts, MetricType.BM25) : (s_weights, MetricType.IP);
             var request = Request(field, metric, random.Next(1, 30), queries) with
             {
-                Radius = random.Next(4) == 0 ? random.NextSingle() : null, RangeFilter = random.Next(4) == 0 ? 2 : null,
-                After = random.Next(4) == 0 ? new SearchPlace(random.NextSingle() * 2, new PrimaryKey(random.Next(400))) : null,
+                Options = new()
+                {
+                    Radius = random.Next(4) == 0 ? random.NextSingle() : null,
+                    RangeFilter = random.Next(4) == 0 ? 2 : null,
+                    After = random.Next(4) == 0 ? new SearchPlace(random.NextSingle() * 2, new PrimaryKey(random.Next(400))) : null,
+                },
             };
 
             ByteSearch Run(SearchPath path)

@@ -28,7 +28,7 @@ public sealed class RecallTests
             var added = 5000 + (long)tick;
             var query = World.VectorOf(added);
             var result = await world.SearchAsync(tick, [.. World.VectorOf(1), .. World.VectorOf(2), .. query],
-                filter: ageEnd < 100 ? $"age < {ageEnd}" : "", change: r => r with { Probes = 1, Radius = radius });
+                filter: ageEnd < 100 ? $"age < {ageEnd}" : "", change: r => r with { Options = new() { Probes = 1, Radius = radius } });
             var exact = live.Where(key => ageEnd == 100 || (key % 100 < ageEnd && key % 10 != 9))
                 .Select(key => (Key: key, Distance: World.VectorOf(key).Zip(query, (a, b) => (a - b) * (a - b)).Sum()))
                 .Where(row => !(row.Distance >= radius)).OrderBy(row => row.Distance).Take(10).Select(row => row.Key).ToList();

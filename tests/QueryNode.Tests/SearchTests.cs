@@ -20,7 +20,8 @@ public sealed class SearchTests
         foreach (var key in keys)
         {
             var found = await world.SearchAsync(
-                11, World.VectorOf(key), 1, change: r => r with { Metric = MetricType.Cosine, Radius = 0.5f, RangeFilter = 1 });
+                11, World.VectorOf(key), 1,
+                change: r => r with { Metric = MetricType.Cosine, Options = new() { Radius = 0.5f, RangeFilter = 1 } });
             Assert.Equal([key], World.Keys(found.Keys));
         }
     }
@@ -153,13 +154,14 @@ public sealed class SearchTests
         var query = World.VectorOf(-1);
         var distances = rows.Select(k => Distance(query, k)).Order().ToArray();
         var (near, far) = (distances[20], distances[40]);
-        var found = await world.SearchAsync(10, query, 10, change: r => r with { Radius = far, RangeFilter = near });
+        var found = await world.SearchAsync(10, query, 10, change: r => r with { Options = new() { Radius = far, RangeFilter = near } });
         Assert.Equal(10, found.Scores.Length);
         Assert.All(found.Scores, s => Assert.True(s >= near && s < far));
         Assert.Equal(near, found.Scores[0], 5);
-        var all = await world.SearchAsync(10, query, 100, change: r => r with { Radius = far, RangeFilter = near });
+        var all = await world.SearchAsync(10, query, 100, change: r => r with { Options = new() { Radius = far, RangeFilter = near } });
         Assert.Equal(20, all.Scores.Length);
-        var inner = await world.SearchAsync(10, query, 100, change: r => r with { Metric = MetricType.IP, Radius = 0.5f });
+        var inner = await world.SearchAsync(10, query, 100,
+            change: r => r with { Metric = MetricType.IP, Options = new() { Radius = 0.5f } });
         Assert.NotEmpty(inner.Scores);
         Assert.All(inner.Scores, s => Assert.True(s > 0.5f));
     }
@@ -173,7 +175,7 @@ public sealed class SearchTests
         var query = World.VectorOf(-1);
         var distances = rows.Select(k => Distance(query, k)).Order().ToArray();
         var found = await world.SearchAsync(
-            10, query, 100, change: r => r with { Radius = distances[4900], RangeFilter = distances[4880] });
+            10, query, 100, change: r => r with { Options = new() { Radius = distances[4900], RangeFilter = distances[4880] } });
         Assert.Equal(distances[4880..4900], found.Scores, (a, b) => Math.Abs(a - b) < 1e-4);
         Assert.InRange(found.Cost.DistancesComputed, 1, 6 * rows.Length);
     }

@@ -41,7 +41,8 @@ public sealed class TimeToLiveTests
                 Assert.Equal(keys.Length, (await world.RetrieveAsync(at, filter, r => r with { IsExact = true, CountOnly = true })).Count);
                 foreach (var isPage in new[] { false, true })
                 {
-                    var found = await world.SearchAsync(at, World.VectorOf(1), 9, filter, r => r with { IsExact = true, IsPage = isPage });
+                    var found = await world.SearchAsync(at, World.VectorOf(1), 9, filter,
+                        r => r with { IsExact = true, Options = new() { IsPage = isPage } });
                     Assert.Equal(keys, World.Keys(found.Keys).Order());
                 }
             }

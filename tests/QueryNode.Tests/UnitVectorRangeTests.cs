@@ -15,8 +15,10 @@ public sealed class UnitVectorRangeTests
         await using var world = await World.ReadyAsync();
         world.Insert(10, new RowBatch(World.Id, World.Rows(keys).Columns.SetItem(2, vectors)));
 
-        var upToOne = await world.SearchAsync(10, units, 1, change: r => r with { Metric = MetricType.IP, Radius = 0.8f, RangeFilter = 1 });
-        var above = await world.SearchAsync(10, units, 1, change: r => r with { Metric = MetricType.IP, Radius = 1, RangeFilter = 2 });
+        var upToOne = await world.SearchAsync(10, units, 1,
+            change: r => r with { Metric = MetricType.IP, Options = new() { Radius = 0.8f, RangeFilter = 1 } });
+        var above = await world.SearchAsync(10, units, 1,
+            change: r => r with { Metric = MetricType.IP, Options = new() { Radius = 1, RangeFilter = 2 } });
 
         Assert.Equal(keys, World.Keys(upToOne.Keys));
         Assert.Equal(1, upToOne.Scores.Max());

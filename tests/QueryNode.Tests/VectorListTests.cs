@@ -30,7 +30,8 @@ public sealed class VectorListTests
         Assert.Equal([0f, 0 + 2, 4 + 2], found.Scores.ToArray()); // 2 by its nearer row.
         found = await SearchAsync(world, MetricType.MaxSimIP, [1, 0, 0, 1], r => r with { Filter = "id == 1" });
         Assert.Equal([1], World.Keys(found.Keys));
-        found = await SearchAsync(world, MetricType.MaxSimIP, [1, 0, 0, 1], r => r with { Radius = 0, RangeFilter = 2 });
+        found = await SearchAsync(world, MetricType.MaxSimIP, [1, 0, 0, 1],
+            r => r with { Options = new() { Radius = 0, RangeFilter = 2 } });
         Assert.Equal([1, 2], World.Keys(found.Keys)); // 2 by its older row.
     }
 
@@ -41,7 +42,7 @@ public sealed class VectorListTests
         Insert(world, 10, (1, [1, 0, 5, 0]), (2, [3, 0, 1, 0]), (3, []));
         world.Tick(13);
 
-        var found = await SearchAsync(world, MetricType.IP, [1, 0], r => r with { IsByElement = true, TopK = 3 });
+        var found = await SearchAsync(world, MetricType.IP, [1, 0], r => r with { TopK = 3, Options = new() { IsByElement = true } });
         Assert.Equal([1, 2, 1], World.Keys(found.Keys));
         Assert.Equal([1, 0, 0], found.Elements.ToArray());
         Assert.Equal([5f, 3f, 1f], found.Scores.ToArray());
@@ -69,7 +70,8 @@ public sealed class VectorListTests
         for (var i = 1; i <= 40; i++)
         {
             var found = await SearchAsync(
-                world, MetricType.MaxSimCosine, [i, 0.1f, 0.3f, i], r => r with { Radius = 0, RangeFilter = 2, Filter = $"id == {i}" });
+                world, MetricType.MaxSimCosine, [i, 0.1f, 0.3f, i],
+                    r => r with { Filter = $"id == {i}", Options = new() { Radius = 0, RangeFilter = 2 } });
             Assert.Equal([i], World.Keys(found.Keys));
         }
     }

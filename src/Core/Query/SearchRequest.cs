@@ -44,18 +44,9 @@ public sealed record SearchRequest : IReadRequest
     /// <summary>The BM25 statistics of all shards. If null, the node scores with those of its own.</summary>
     internal CorpusStatistics? Statistics { get; init; }
 
-    // Released shorthands. A new option belongs in SearchOptions only.
-    public int Ef { get => Options.Ef; init => Options = Options with { Ef = value }; }
-    public int Probes { get => Options.Probes; init => Options = Options with { Probes = value }; }
-    public float RefineK { get => Options.RefineK; init => Options = Options with { RefineK = value }; }
-    public float? Radius { get => Options.Radius; init => Options = Options with { Radius = value }; }
-    public float? RangeFilter { get => Options.RangeFilter; init => Options = Options with { RangeFilter = value }; }
-    public bool IgnoreGrowing { get => Options.IgnoreGrowing; init => Options = Options with { IgnoreGrowing = value }; }
-    public bool IsByElement { get => Options.IsByElement; init => Options = Options with { IsByElement = value }; }
-    public bool IsPage { get => Options.IsPage; init => Options = Options with { IsPage = value }; }
-    public SearchPlace? After { get => Options.After; init => Options = Options with { After = value }; }
-
     ReadFilter IReadRequest.Where => Where;
+
+    bool IReadRequest.IgnoreGrowing => Options.IgnoreGrowing;
 
     ReadPoint IReadRequest.Point => new(Guarantee, Cut) { IsExact = IsExact };
 }

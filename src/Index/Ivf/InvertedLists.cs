@@ -70,7 +70,7 @@ public sealed class InvertedLists : VectorIndex
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
         if (CheckSearch(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
-        int probes = EffectiveProbes(search.Probes), probedRows = RowsOf(search.Probes);
+        int probes = EffectiveProbes(search.Options.Probes), probedRows = RowsOf(search.Options.Probes);
         if (search.Path == SearchPath.Scan || (search.Path == SearchPath.Auto && allowed <= probedRows))
             return Scan(query, search, k, limit, allowed, results, ref stats);
         float[] prepared = ArrayPool<float>.Shared.Rent(query.Length);
@@ -104,9 +104,9 @@ public sealed class InvertedLists : VectorIndex
     /// <param name="probes">The number of lists to probe (nprobe), or 0 for the default.</param>
     public int RowsOf(int probes) => (int)((long)Count * EffectiveProbes(probes) / Lists);
 
-    public override long CostOf(in IndexSearch search) => (long)RowsOf(search.Probes) * _layout.Dimension;
+    public override long CostOf(in IndexSearch search) => (long)RowsOf(search.Options.Probes) * _layout.Dimension;
 
-    public override bool ReadsEveryRow(in IndexSearch search) => RowsOf(search.Probes) >= Math.Min(Count, search.RowLimit);
+    public override bool ReadsEveryRow(in IndexSearch search) => RowsOf(search.Options.Probes) >= Math.Min(Count, search.RowLimit);
 
     private int EffectiveProbes(int requested) =>
         Math.Min(Lists, requested > 0 ? requested : Math.Max(ProbesDefault, Lists / DefaultProbeDivisor));

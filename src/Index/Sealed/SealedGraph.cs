@@ -99,7 +99,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         ObjectDisposedException.ThrowIf(_bytes.IsDisposed, this);
         if (CheckSearch(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         int count = Count;
-        int rerankCount = IsQuantized ? (int)Math.Min(allowed, Math.Max(k, Math.Ceiling(k * (double)search.RefineK))) : k;
+        int rerankCount = IsQuantized ? (int)Math.Min(allowed, Math.Max(k, Math.Ceiling(k * (double)search.Options.RefineK))) : k;
         int ef = Math.Min(Math.Max(search.Ef, rerankCount), count);
         if (!ChoosesScan(search.Path, allowed, count, WalkCostPerScanCost * ef * M))
         {

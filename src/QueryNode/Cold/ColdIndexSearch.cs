@@ -66,10 +66,10 @@ internal sealed class ColdIndexSearch
 
         var field = collection.Schema.Find(request.VectorField)!;
         var hasLists = IndexFormat.Of(field, index)?.Options.HasFlag(TuningOptions.Probes) == true;
-        var probedFraction = hasLists ? (double)request.Probes / IvfOptions.Of(IndexKind.Of(field, index)).Lists : 0;
+        var probedFraction = hasLists ? (double)request.Options.Probes / IvfOptions.Of(IndexKind.Of(field, index)).Lists : 0;
         _space = new VectorSpace(request.Metric, field.Dim);
         // Increase the effort proportionally if the request exceeds the default ef or probes more than 1/8 of the IVF lists.
-        _effort = Math.Max(1, Math.Max(8 * probedFraction, (double)request.Ef / Math.Max(options.EfDefault, request.TopK)));
+        _effort = Math.Max(1, Math.Max(8 * probedFraction, (double)request.Options.Ef / Math.Max(options.EfDefault, request.TopK)));
         var targets = read.Parts
             .SelectMany(p => p.Stored.Record.Indexes.Where(i => i.IndexId == index.Id && i.ColdHeadBytes > 0), (part, file) => (part, file))
             .Select((t, number) => new ColdTarget(read, t.part, t.file, (long)number << 32, pool)).ToArray();

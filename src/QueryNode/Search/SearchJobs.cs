@@ -73,7 +73,7 @@ internal sealed class SearchJobs(
             // A scan from the start can use a heap and needs no second pass, which outweighs finding the earlier pages again.
             var scan = request with { TopK = HitsToFind(ahead) };
             var restarts = ahead is { IsFromStart: true } && scan.TopK >= 2L * ahead.Count;
-            if (!restarts || !(await ScanAsync(scan with { After = null })).TryFill(page, request.TopK))
+            if (!restarts || !(await ScanAsync(scan with { Options = scan.Options with { After = null } })).TryFill(page, request.TopK))
             {
                 (await ScanAsync(scan)).Fill(page, request.TopK, first: 0);
             }
@@ -127,7 +127,7 @@ internal sealed class SearchJobs(
         {
             var next = await CollectAsync(round, keys: null, ct);
             ImmutableArray<PrimaryKey> keys = [.. next[0].Select(hit => hit.Row.Key)];
-            var best = await CollectAsync(round with { After = null }, keys, ct);
+            var best = await CollectAsync(round with { Options = round.Options with { After = null } }, keys, ct);
             best[0].ForEach(page.Offer);
             result.Add(next.Cost);
             if (keys.Length < round.TopK || page.Sorted().Count == search.TopK)
@@ -136,7 +136,8 @@ internal sealed class SearchJobs(
                 return result;
             }
 
-            round = round with { TopK = 2 * round.TopK, After = new SearchPlace(next[0][^1].Score, keys[^1]) };
+            var last = new SearchPlace(next[0][^1].Score, keys[^1]);
+            round = round with { TopK = 2 * round.TopK, Options = round.Options with { After = last } };
         }
     }
 

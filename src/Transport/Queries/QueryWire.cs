@@ -24,9 +24,9 @@ internal static class QueryWire
         {
             Collection = r.Collection.Value, VectorField = r.VectorField.Value, Metric = (int)r.Metric, TopK = r.TopK,
                 Queries = Floats(r.Queries.Span),
-            QueryCount = r.QueryCount, Guarantee = r.Guarantee.Value, Ef = r.Ef, RefineK = r.RefineK,
-            IgnoreGrowing = r.IgnoreGrowing,
-            IsExact = r.IsExact, Probes = r.Probes, IsPage = r.IsPage, SchemaVersion = r.SchemaVersion, IsByElement = r.IsByElement,
+            QueryCount = r.QueryCount, Guarantee = r.Guarantee.Value, IsExact = r.IsExact, SchemaVersion = r.SchemaVersion,
+            Ef = r.Options.Ef, RefineK = r.Options.RefineK, Probes = r.Options.Probes, IgnoreGrowing = r.Options.IgnoreGrowing,
+            IsPage = r.Options.IsPage, IsByElement = r.Options.IsByElement,
             CountsTerms = r.CountsTerms, Statistics = ToWire(r.Statistics), User = r.Options.User ?? "",
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
@@ -43,17 +43,17 @@ internal static class QueryWire
             wire.EncodedFilter = UnsafeByteOperations.UnsafeWrap(encodedFilter);
         }
 
-        if (r.Radius is { } radius)
+        if (r.Options.Radius is { } radius)
         {
             wire.Radius = radius;
         }
 
-        if (r.RangeFilter is { } range)
+        if (r.Options.RangeFilter is { } range)
         {
             wire.RangeFilter = range;
         }
 
-        if (r.After is { } after)
+        if (r.Options.After is { } after)
         {
             wire.AfterScore = after.Score;
             if (after.Key is { Text: { } text })
@@ -85,18 +85,23 @@ internal static class QueryWire
         SchemaVersion = r.SchemaVersion,
         Guarantee = new Timestamp(r.Guarantee),
         Cut = CutOf(r.Cut),
-        Options = new SearchOptions { User = r.User.Length > 0 ? r.User : null }, // First: the shorthands below change it.
+        Options = OptionsOf(r),
+        IsExact = r.IsExact,
+        CountsTerms = r.CountsTerms,
+        Statistics = FromWire(r.Statistics),
+    };
+
+    private static SearchOptions OptionsOf(Wire.SearchRequest r) => new()
+    {
+        User = r.User.Length > 0 ? r.User : null,
         Ef = r.Ef,
         Probes = r.Probes,
         RefineK = r.RefineK,
         Radius = r.HasRadius ? r.Radius : null,
         RangeFilter = r.HasRangeFilter ? r.RangeFilter : null,
         IgnoreGrowing = r.IgnoreGrowing,
-        IsExact = r.IsExact,
         IsPage = r.IsPage,
         IsByElement = r.IsByElement,
-        CountsTerms = r.CountsTerms,
-        Statistics = FromWire(r.Statistics),
         After = r.HasAfterScore
             ? new SearchPlace(
                 r.AfterScore, r.HasAfterText ? new PrimaryKey(r.AfterText) : r.HasAfterNumber ? new PrimaryKey(r.AfterNumber) : null)

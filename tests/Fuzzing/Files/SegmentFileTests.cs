@@ -122,7 +122,7 @@ public sealed class SegmentFileTests
                 var stats = default(SearchStats);
                 var neighbors = new Neighbor[5];
                 var count = index.Search(values.AsSpan(10 * dimension, dimension),
-                    new IndexSearch(5, 10) { Path = SearchPath.Walk, RefineK = 2 }, pool, neighbors, ref stats);
+                    new IndexSearch(5, 10) { Path = SearchPath.Walk, Options = new() { RefineK = 2 } }, pool, neighbors, ref stats);
                 var found = neighbors[..count].Select(n => n.Key).ToArray();
                 Assert.Equal(5, count);
                 Assert.All(found, row => Assert.InRange(row, 0, 119));

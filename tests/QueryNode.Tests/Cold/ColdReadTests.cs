@@ -38,7 +38,7 @@ public sealed class ColdReadTests
 
         Func<SearchRequest, SearchRequest>[] searches =
         [
-            r => r, r => r with { Metric = MetricType.Cosine }, r => r with { Radius = 4, RangeFilter = 2 },
+            r => r, r => r with { Metric = MetricType.Cosine }, r => r with { Options = new() { Radius = 4, RangeFilter = 2 } },
             r => r with { Partitions = [World.Other] }, r => Sparse(r, MetricType.IP), r => Sparse(r, MetricType.BM25),
         ];
         Func<RetrieveRequest, RetrieveRequest>[] queries =

@@ -47,19 +47,20 @@ internal static class Cases
     /// <summary>Each row raises one option above <see cref="LeastEffort"/>, and lists the states that must then do more work.</summary>
     public static readonly Dictionary<string, (Func<SearchRequest, SearchRequest> Raise, State[] States)> Efforts = new()
     {
-        ["ef"] = (r => r with { Ef = 512 },
+        ["ef"] = (r => r with { Options = r.Options with { Ef = 512 } },
         [
             State.GrowingGraph, State.InterimGraph, State.Graph, State.LegacyGraph, State.Int8Graph, State.QuantizedGraph, State.Resident,
             State.ColdIndex, State.Forked,
         ]),
-        ["probes"] = (r => r with { Probes = 2 }, [State.Lists]),
-        ["many probes"] = (r => r with { Probes = 127 }, [State.Lists, State.ColdLists]),
-        ["refine k"] = (r => r with { RefineK = 8 }, [State.Int8Graph]),
+        ["probes"] = (r => r with { Options = r.Options with { Probes = 2 } }, [State.Lists]),
+        ["many probes"] = (r => r with { Options = r.Options with { Probes = 127 } }, [State.Lists, State.ColdLists]),
+        ["refine k"] = (r => r with { Options = r.Options with { RefineK = 8 } }, [State.Int8Graph]),
     };
 
     private static ImmutableArray<FieldId> AllFields => [FieldId.Timestamp, .. Dataset.Schema.Fields.Select(f => f.Id).Reverse()];
 
-    public static SearchRequest LeastEffort(SearchRequest request) => request with { Ef = 1, Probes = 1, RefineK = 1 };
+    public static SearchRequest LeastEffort(SearchRequest request) =>
+        request with { Options = request.Options with { Ef = 1, Probes = 1, RefineK = 1 } };
 
     public static IEnumerable<(string Name, SearchRequest Request)> Searches(SearchRequest r)
     {
@@ -74,25 +75,28 @@ internal static class Cases
         yield return ("top 1", r with { TopK = 1 });
         yield return ("more hits than rows", r with { TopK = 1000 });
         yield return ("several queries", WithQueries(r, 3));
-        yield return ("radius", r with { Radius = far, TopK = 200 });
-        yield return ("range filter", r with { RangeFilter = near });
-        yield return ("range and filter", WithQueries(r, 2) with { Radius = far, RangeFilter = near, Filter = ByAge, TopK = 30 });
+        yield return ("radius", r with { TopK = 200, Options = r.Options with { Radius = far } });
+        yield return ("range filter", r with { Options = r.Options with { RangeFilter = near } });
+        yield return ("range and filter",
+            WithQueries(r, 2) with { Filter = ByAge, TopK = 30, Options = r.Options with { Radius = far, RangeFilter = near } });
         yield return ("partition", r with { Partitions = [World.Other] });
         yield return ("shard", r with { Channels = [Channels[1]] });
-        yield return ("ignore growing", r with { IgnoreGrowing = true });
+        yield return ("ignore growing", r with { Options = r.Options with { IgnoreGrowing = true } });
         yield return ("no output", r with { OutputFields = [] });
         yield return ("all output", r with { OutputFields = AllFields, SchemaVersion = 2 });
         yield return ("old guarantee", r with { Guarantee = At(12) });
         yield return ("exactly at an insert", r with { Guarantee = At(12), IsExact = true });
         yield return ("exactly at an upsert", r with { Guarantee = At(21), IsExact = true, TopK = 50 });
         yield return ("cut", r with { Cut = Cut(0, 21), TopK = 50 });
-        if (!r.IsByElement)
+        if (!r.Options.IsByElement)
         {
-            var page = r with { IsPage = true, TopK = 90 };
+            var page = r with { TopK = 90, Options = r.Options with { IsPage = true } };
             yield return ("pages", page);
             yield return ("pages of several scans", page with { TopK = 4, Filter = ByAge });
-            yield return ("pages of a range", page with { TopK = 25, Radius = far, RangeFilter = near, Filter = ByAge });
-            yield return ("pages after a score", page with { After = new SearchPlace(near, null), Radius = far });
+            yield return ("pages of a range",
+                page with { TopK = 25, Filter = ByAge, Options = page.Options with { Radius = far, RangeFilter = near } });
+            yield return ("pages after a score",
+                page with { Options = page.Options with { After = new SearchPlace(near, null), Radius = far } });
         }
     }
 
@@ -135,10 +139,10 @@ internal static class Cases
     }
 
     public static SearchRequest NextPage(SearchRequest request, ScoredRow last) =>
-        request with { After = new SearchPlace(last.Score, new PrimaryKey(last.Row.Key)) };
+        request with { Options = request.Options with { After = new SearchPlace(last.Score, new PrimaryKey(last.Row.Key)) } };
 
     public static float[] QueryOf(SearchRequest request, int query) =>
-        Dataset.VectorOf(request.VectorField, 1000 + (4 * query) + (request.IsByElement ? 1 : 3));
+        Dataset.VectorOf(request.VectorField, 1000 + (4 * query) + (request.Options.IsByElement ? 1 : 3));
 
     private static SearchRequest WithQueries(SearchRequest r, int count)
     {
@@ -157,7 +161,7 @@ internal static class Cases
     private static SearchRequest Target(FieldId field, MetricType metric, bool isByElement = false) => WithQueries(new SearchRequest
     {
         Collection = World.Collection, Channels = Channels, Guarantee = At(Dataset.LastSecond), OutputFields = [Dataset.Serial],
-        VectorField = field, Metric = metric, IsByElement = isByElement, TopK = 12, Queries = default, QueryCount = 0,
-        Ef = 512, Probes = 64, RefineK = 64,
+        VectorField = field, Metric = metric, TopK = 12, Queries = default, QueryCount = 0,
+        Options = new() { IsByElement = isByElement, Ef = 512, Probes = 64, RefineK = 64 },
     }, 1);
 }

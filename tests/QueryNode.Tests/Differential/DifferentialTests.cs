@@ -50,13 +50,13 @@ public sealed class DifferentialTests
         }
 
         Assert.True(least < raised, $"expected more than {least} distances, found {raised}");
-        foreach (var (_, request) in s_searches.Where(s => s.Request is { Queries.IsEmpty: false, QueryCount: 1, IsPage: false }))
+        foreach (var (_, request) in s_searches.Where(s => s.Request is { Queries.IsEmpty: false, QueryCount: 1, Options.IsPage: false }))
         {
             var result = await scenario.SearchAsync(Cases.LeastEffort(request));
             var (found, most) = (World.Keys(result.Keys).Zip(result.Scores).ToList(), scenario.Reference.Search(request, 0).Count);
             var ranked = scenario.Reference.Rank(request, 0).Select(h => (h.Row.Key, h.Score));
             AssertEqual(ranked.Intersect(found).DistinctBy(h => h.Item1), found);
-            Assert.InRange(found.Count, request.Radius is null ? most : 1, most);
+            Assert.InRange(found.Count, request.Options.Radius is null ? most : 1, most);
         }
     }
 
@@ -106,9 +106,9 @@ public sealed class DifferentialTests
         var (hits, found) = (queries.SelectMany(q => q).ToList(), await scenario.SearchAsync(request));
         AssertEqual(hits.Select(h => (h.Row.Key, h.Score)), World.Keys(found.Keys).Zip(found.Scores));
         AssertEqual(queries.Select(q => q.Count), found.Counts);
-        AssertEqual(request.IsByElement ? hits.Select(h => h.Element) : [], found.Elements);
+        AssertEqual(request.Options.IsByElement ? hits.Select(h => h.Element) : [], found.Elements);
         AssertOutput(scenario, hits.ConvertAll(h => h.Row), request.OutputFields, found.Columns);
-        if (request.IsPage && hits.Count > 0)
+        if (request.Options.IsPage && hits.Count > 0)
         {
             await CompareSearchAsync(scenario, Cases.NextPage(request, hits[^1]));
         }

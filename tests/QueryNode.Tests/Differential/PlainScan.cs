@@ -17,7 +17,7 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     public List<ScoredRow> Search(SearchRequest request, int query) =>
     [
         .. Rank(request, query).DistinctBy(h => (h.Row.Key, h.Element))
-            .Where(h => request.After is not { } after || Sign(request) * h.Score > Sign(request) * after.Score
+            .Where(h => request.Options.After is not { } after || Sign(request) * h.Score > Sign(request) * after.Score
                 || (h.Score == after.Score && h.Row.Key > after.Key?.Number))
             .Take(request.TopK),
     ];
@@ -27,19 +27,20 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     {
         var (field, sign) = (request.VectorField, Sign(request));
         var live = Live(
-                request.Channels, request.Partitions, request.IgnoreGrowing, request.Cut, request.IsExact ? request.Guarantee : null)
+                request.Channels, request.Partitions, request.Options.IgnoreGrowing, request.Cut,
+                request.IsExact ? request.Guarantee : null)
             .Where(r => r.Vectors.GetValueOrDefault(field) is { Length: > 0 }).ToList();
         var vector = Cases.QueryOf(request, query);
         var score = request.Metric == MetricType.BM25
             ? Bm25(vector, live.ConvertAll(r => r.Vectors[field]))
             : row => Score(request.Metric, vector, row);
         return live.Where(Cases.Filters[request.Filter])
-            .SelectMany(r => request.IsByElement
+            .SelectMany(r => request.Options.IsByElement
                 ? r.Vectors[field].Chunk(Dataset.ListDim).Select((element, i) => new ScoredRow(r, score(element), i))
                 : [new ScoredRow(r, score(r.Vectors[field]), 0)])
             .Where(h => h.Score > 0 || (field != Dataset.Sparse && field != Dataset.Terms))
-            .Where(h => request.Radius is null || sign * h.Score < sign * request.Radius)
-            .Where(h => request.RangeFilter is null || sign * h.Score >= sign * request.RangeFilter)
+            .Where(h => request.Options.Radius is null || sign * h.Score < sign * request.Options.Radius)
+            .Where(h => request.Options.RangeFilter is null || sign * h.Score >= sign * request.Options.RangeFilter)
             .OrderBy(h => sign * h.Score).ThenBy(h => h.Row.Key).ThenByDescending(h => h.Row.Serial);
     }
 
