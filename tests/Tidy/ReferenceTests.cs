@@ -14,7 +14,7 @@ public sealed class ReferenceTests
         ["Contracts"] = ["Core"],
         ["Testing"] = ["Core"],
         ["LiveView"] = ["Core"],
-        ["Storage"] = ["Core", "Testing"],
+        ["Storage"] = ["Core"],
         ["Transport"] = ["Core", "Contracts", "Storage", "Woodpecker", "Coordinator"],
         ["Index"] = ["Core"],
         ["Languages"] = [],
@@ -61,12 +61,6 @@ public sealed class ReferenceTests
 
     [Fact]
     public void Document_readers_depend_on_no_other_project() => Assert.Empty(References("samples/Rag.Documents/Rag.Documents.csproj"));
-
-    [Fact]
-    public void Server_does_not_use_the_simulated_disk() => Repository.None(
-        Repository.Sources("src").Where(path => Repository.Read(path).Contains("SimulatedDisk", StringComparison.Ordinal))
-            .Where(path => !path.StartsWith("src/Testing/", StringComparison.Ordinal) && path != "src/Storage/MovedTypes.cs"),
-        "Storage references Testing only to forward released types, but these files use it:");
 
     [Fact]
     public void The_table_names_only_projects_that_exist()
