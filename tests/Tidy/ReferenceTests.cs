@@ -10,7 +10,6 @@ public sealed class ReferenceTests
     private static readonly Dictionary<string, string[]> Allowed = new()
     {
         ["Core"] = [],
-        ["Rpc"] = [],
         ["Contracts"] = ["Core"],
         ["Testing"] = ["Core"],
         ["LiveView"] = ["Core"],

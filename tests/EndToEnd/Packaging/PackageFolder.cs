@@ -14,7 +14,7 @@ public sealed class PackageFolder : IAsyncLifetime
     public static IReadOnlyList<string> Projects { get; } =
     [
         "Client", "Contracts", "Core", "Embedded", "Embedded.Core", "Embedded.Etcd", "Embedded.Geometry", "Embedded.Parquet", "Embedded.S3",
-        "Host", "Languages", "Rag.Documents", "Rpc", "Storage", "Testing", "VectorData", "Woodpecker",
+        "Host", "Languages", "Rag.Documents", "Storage", "Testing", "VectorData", "Woodpecker",
     ];
 
     public string Path => System.IO.Path.Combine(_folder.Path, "packages");

@@ -8,7 +8,6 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>Packages are made of the server, the client and the log, and used outside this repository.</summary>
 public sealed partial class PackageTests(PackageFolder made) : IClassFixture<PackageFolder>
 {
-    /// <summary>Also with MiniMilvus.Rpc, which has nothing left of its own: what was written against it still compiles.</summary>
     [Fact]
     public async Task The_sample_of_the_log_builds_and_runs_on_the_packages_alone()
     {
@@ -16,24 +15,10 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         var (sample, cache) = (Path.Combine(folder.Path, "sample"), Path.Combine(folder.Path, "cache"));
         Directory.CreateDirectory(sample);
         File.Copy(Path.Combine(Tools.Root, "samples/Log/Program.cs"), Path.Combine(sample, "Program.cs"));
-        await File.WriteAllTextAsync(Path.Combine(sample, "Rpc.cs"), """
-            using Grpc.Core;
-            using Grpc.Net.Client;
-            using Microsoft.Extensions.DependencyInjection;
-
-            internal static class Rpc
-            {
-                public static CallInvoker Connect(string address) =>
-                    GrpcChannel.ForAddress(address, new GrpcChannelOptions { MaxReceiveMessageSize = null }).CreateCallInvoker();
-
-                public static void Serve(IServiceCollection services) => services.AddGrpc(o => o.MaxReceiveMessageSize = 1 << 20);
-            }
-            """);
-        await File.WriteAllTextAsync(
-            Path.Combine(sample, "Sample.csproj"), Project(cache, "MiniMilvus.Rpc", "MiniMilvus.Woodpecker"));
+        await File.WriteAllTextAsync(Path.Combine(sample, "Sample.csproj"), Project(cache, "MiniMilvus.Woodpecker"));
         await PackageFolder.DotnetAsync(sample, "build", "-c", "Release", "--nologo", "-v", "quiet");
         Assert.All(
-            new[] { "Core", "Rpc", "Storage", "Woodpecker" }, p => Assert.True(
+            new[] { "Core", "Storage", "Woodpecker" }, p => Assert.True(
                 Directory.Exists(Path.Combine(cache, $"minimilvus.{p}".ToLowerInvariant())), $"expected the package of {p} to be used"));
         var output = await PackageFolder.DotnetAsync(
             sample, Path.Combine(sample, "bin/Release/net11.0/Sample.dll"), Path.Combine(folder.Path, "log"));
