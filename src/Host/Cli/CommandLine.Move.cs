@@ -24,13 +24,12 @@ internal static partial class CommandLine
         {
             to,
         };
-        move.Aliases.Add("move-metadata");
         move.TreatUnmatchedTokensAsErrors = false;
         move.SetAction((parsed, ct) => GuardAsync(async () =>
         {
             var target = parsed.GetValue(to)!.ToLowerInvariant() switch
             {
-                "folder" or "embedded" => MetaType.Embedded,
+                "folder" => MetaType.Embedded,
                 "etcd" => MetaType.Etcd,
                 "bucket" => MetaType.Bucket,
                 var other => throw MiniMilvusException.Invalid($"--to: expected folder, etcd or bucket, found '{other}'"),

@@ -29,18 +29,18 @@ public sealed class MoveMetadataTests : IDisposable
             await UseAsync(server);
             await client.GetCollection("books").FlushAsync();
             await UseAsync(server);
-            await RunAsync(1, "in use", "move-metadata", "--to", "bucket");
+            await RunAsync(1, "in use", "move", "--to", "bucket");
             await server.KillAsync();
         }
 
         await RunAsync(0, "warning .*move --to bucket", "doctor");
-        await RunAsync(0, "is now in bucket", "move-metadata", "--to", "bucket");
+        await RunAsync(0, "is now in bucket", "move", "--to", "bucket");
         await RunAsync(2, "was moved to bucket", "backup", "books", "--to", Path.Combine(_folder.Data, "old"), "--metaType", "embedded");
         await using (var server = await ServerProcess.StartAsync(Data, _settings))
         {
             await UseAsync(server);
             await Task.WhenAll(
-                RunAsync(1, "in use", "move-metadata", "--to", "etcd"),
+                RunAsync(1, "in use", "move", "--to", "etcd"),
                 RunAsync(1, "in use", "repair", "log", "--accept-data-loss"),
                 RunAsync(0, $"owner lease +held by process {server.Id}", "doctor", "--http-port", server.HttpAddress.Split(':')[^1]),
                 RunAsync(0, $"{_ledger.Acked} rows", "backup", "books", "--to", Path.Combine(_folder.Data, "backup")));
@@ -48,16 +48,16 @@ public sealed class MoveMetadataTests : IDisposable
         }
 
         await RunAsync(0, " 0 damaged", "verify");
-        await RunAsync(0, "is now in etcd", "move-metadata", "--to", "etcd");
+        await RunAsync(0, "is now in etcd", "move", "--to", "etcd");
         await RunAsync(2, $"minimilvus: the metadata was moved to etcd {services.Etcd}", "run", "--grpc-port", "0", "--http-port", "0");
         await using (var cluster = await Deployment.StartAsync(Topology.FiveProcesses, Data, [.. _settings, "--metaType", "etcd"]))
         {
             await UseAsync(cluster.Proxy);
-            await RunAsync(1, "stop that process", "move-metadata", "--to", "folder", "--metaType", "etcd");
+            await RunAsync(1, "stop that process", "move", "--to", "folder", "--metaType", "etcd");
             await cluster.KillAsync();
         }
 
-        await RunAsync(0, "is now in folder", "move-metadata", "--to", "folder", "--metaType", "etcd");
+        await RunAsync(0, "is now in folder", "move", "--to", "folder", "--metaType", "etcd");
         await services.StopEtcdAsync();
         await using var last = await ServerProcess.HostAsync(Data, _settings);
         await UseAsync(last);
@@ -73,9 +73,9 @@ public sealed class MoveMetadataTests : IDisposable
         Assert.Equal(0, await server.StopAsync());
 
         await RunAsync(0, "warning .*move --to etcd", "doctor");
-        await RunAsync(2, "has no conditional puts", "move-metadata", "--to", "bucket");
+        await RunAsync(2, "has no conditional puts", "move", "--to", "bucket");
         bucket.Conditions["If-None-Match"] = OnCondition.Ignores;
-        await RunAsync(2, "If-None-Match", "move-metadata", "--to", "bucket");
+        await RunAsync(2, "If-None-Match", "move", "--to", "bucket");
         Assert.DoesNotContain(bucket.Requests, r => r.Method == "PUT" && r.Key.Contains("meta/", StringComparison.Ordinal));
     }
 
