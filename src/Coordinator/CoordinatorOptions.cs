@@ -50,13 +50,11 @@ public sealed record CoordinatorOptions
     [Range(1, int.MaxValue)]
     public int CollectionsMax { get; init; } = 65_536;
 
-    public int ShardsMax { get; init; } = 16;
-
-    public int FieldsMax { get; init; } = 64;
-
-    public int DimMax { get; init; } = 32_768;
-
-    public int PartitionsMax { get; init; } = 1024;
+    // The server takes these limits from the section Proxy. Only the coordinator can enforce them against concurrent changes.
+    internal int ShardsMax { get; init; } = 16;
+    internal int FieldsMax { get; init; } = 64;
+    internal int DimMax { get; init; } = 32_768;
+    internal int PartitionsMax { get; init; } = 1024;
 
     /// <summary>The number of snapshots that one collection may have.</summary>
     public int SnapshotsMax { get; init; } = 128;

@@ -12,7 +12,7 @@ public sealed record DataNodeOptions
     public ImmutableArray<PChannel> PChannels { get; init; } = [];
 
     /// <summary>This node's address. Empty in a single-process server.</summary>
-    public string Address { get; init; } = "";
+    internal string Address { get; init; } = "";
 
     /// <summary>
     /// The limit on buffered rows and deletes across all channels. At the limit, reading pauses until uploads free memory. If no upload
@@ -60,7 +60,7 @@ public sealed record DataNodeOptions
     /// Whether each dense vector index also gets a cold index, which can be searched directly in object storage. The server enables this
     /// when objects are stored in a bucket.
     /// </summary>
-    public bool WritesColdIndexes { get; init; }
+    internal bool WritesColdIndexes { get; init; }
 
     /// <summary>Used by the simulation: writes cold indexes even for columns that are normally too small to need one.</summary>
     internal bool WritesSmallColdIndexes { get; init; }

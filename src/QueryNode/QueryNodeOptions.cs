@@ -17,7 +17,7 @@ public sealed record QueryNodeOptions
     private const int BaseDimension = 128, GraphStepRowsMin = 128;
 
     /// <summary>This node's address. Empty in a single-process server.</summary>
-    public string Address { get; init; } = "";
+    internal string Address { get; init; } = "";
 
     /// <summary>Optional labels by which resource groups select nodes.</summary>
     public ImmutableSortedDictionary<string, string>? Labels { get; init; }
@@ -30,8 +30,8 @@ public sealed record QueryNodeOptions
     [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan LoadWait { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>A read is rejected if its guarantee timestamp is more than this far ahead of the timestamp oracle (Q1).</summary>
-    public TimeSpan GuaranteeAheadMax { get; init; } = TimeSpan.FromSeconds(30);
+    /// <summary>How far a guarantee timestamp may be ahead of the oracle (Q1). The server takes it from the section Proxy.</summary>
+    internal TimeSpan GuaranteeAheadMax { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The graph of a growing segment is extended when this many rows are unindexed.</summary>
     [Range(1, 1 << 24)]

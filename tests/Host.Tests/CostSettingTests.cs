@@ -39,8 +39,8 @@ public sealed class CostSettingTests
     [Fact]
     public void The_tariff_is_a_setting()
     {
-        var given = new Dictionary<string, string?> { ["Tariff:Per1000Puts"] = "0.0051", ["Tariff:PerGigabyteMonth"] = "0" };
+        var given = new Dictionary<string, string?> { ["Tariff:Per1000Puts"] = "0.0051" };
         var tariff = Settings.Load(given, null).Options.Tariff;
-        Assert.Equal((0.0051m, 0.0004m, 0m), (tariff.Per1000Puts, tariff.Per1000Gets, tariff.PerGigabyteMonth));
+        Assert.Equal((0.0051m, 0.0004m), (tariff.Per1000Puts, tariff.Per1000Gets));
     }
 }

@@ -21,6 +21,14 @@ public sealed class SettingSourceTests : IDisposable
     }
 
     [Theory]
+    [InlineData("Coordinator:ShardsMax")]
+    [InlineData("QueryNode:GuaranteeAheadMax")]
+    [InlineData("QueryNode:Address")]
+    [InlineData("DataNode:WritesColdIndexes")]
+    public void Value_that_the_server_derives_is_not_a_setting(string key) =>
+        Assert.StartsWith($"setting {key}: no such setting", Refuse(key, "1"), StringComparison.Ordinal);
+
+    [Theory]
     [InlineData("Listen")]
     [InlineData("RoleListen")]
     public void A_name_is_no_address_to_listen_on(string key) => Assert.Equal(

@@ -17,15 +17,8 @@ public sealed record ObjectStoreTariff
     [Range(0.0, 1_000_000.0)]
     public decimal Per1000Gets { get; init; } = 0.0004m;
 
-    [Range(0.0, 1_000_000.0)]
-    public decimal PerGigabyteMonth { get; init; } = 0.023m;
-
     public decimal OfRequests(ObjectRequestTotals totals) =>
         ((totals.Puts + totals.Lists) * Per1000Puts / 1000) + ((totals.Gets + totals.Heads) * Per1000Gets / 1000);
-
-    /// <param name="held">How long the bytes lie there; a month has 30 days.</param>
-    public decimal OfStorage(long bytes, TimeSpan held) =>
-        bytes / BytesPerGigabyte * PerGigabyteMonth * (decimal)(held / TimeSpan.FromDays(30));
 
     /// <summary>What the requests cost for each gigabyte (10^9 bytes) that they put; null when they put nothing.</summary>
     public decimal? PerGigabytePut(ObjectRequestTotals totals) =>
@@ -34,10 +27,7 @@ public sealed record ObjectStoreTariff
     /// <exception cref="MiniMilvusException">Invalid: a negative price.</exception>
     public ObjectStoreTariff Validate()
     {
-        foreach (var (name, price) in new[]
-        {
-            (nameof(Per1000Puts), Per1000Puts), (nameof(Per1000Gets), Per1000Gets), (nameof(PerGigabyteMonth), PerGigabyteMonth)
-        })
+        foreach (var (name, price) in new[] { (nameof(Per1000Puts), Per1000Puts), (nameof(Per1000Gets), Per1000Gets) })
         {
             if (price < 0)
             {

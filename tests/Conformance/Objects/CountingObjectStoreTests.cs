@@ -206,17 +206,16 @@ public sealed class CountingObjectStoreTests : IDisposable
     }
 
     [Fact]
-    public void A_tariff_prices_requests_and_storage()
+    public void A_tariff_prices_requests()
     {
-        var tariff = new ObjectStoreTariff { Per1000Puts = 5, Per1000Gets = 0.4m, PerGigabyteMonth = 23 };
+        var tariff = new ObjectStoreTariff { Per1000Puts = 5, Per1000Gets = 0.4m };
         var totals = new ObjectRequestTotals(
             Puts: 1500, Gets: 900, Heads: 100, Lists: 500, Deletes: 1_000_000, Failed: 3, PutBytes: 4_000_000_000, GetBytes: 1);
         Assert.Equal(10.4m, tariff.OfRequests(totals));
         Assert.Equal(2.6m, tariff.PerGigabytePut(totals));
         Assert.Null(tariff.PerGigabytePut(default));
-        Assert.Equal(46m, tariff.OfStorage(4_000_000_000, TimeSpan.FromDays(15)));
-        Assert.Contains("PerGigabyteMonth",
-            Expect.Kind(ErrorKind.Invalid, () => (tariff with { PerGigabyteMonth = -1 }).Validate()).Message, StringComparison.Ordinal);
+        Assert.Contains("Per1000Gets",
+            Expect.Kind(ErrorKind.Invalid, () => (tariff with { Per1000Gets = -1 }).Validate()).Message, StringComparison.Ordinal);
     }
 
     private Task<ObjectInfo> PutAsync(string key, int bytes) =>

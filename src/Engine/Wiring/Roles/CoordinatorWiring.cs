@@ -37,7 +37,16 @@ internal sealed record CoordinatorWiring(ICoordinator Client, IChannelAssigner A
             meta: meta,
             objects: node.Data.Objects,
             streaming: node.Appender,
-            options: options.Coordinator with { PChannels = channels, Compaction = options.DataCoord, Retention = options.Common },
+            options: options.Coordinator with
+            {
+                PChannels = channels,
+                Compaction = options.DataCoord,
+                Retention = options.Common,
+                ShardsMax = options.Proxy.ShardsMax,
+                FieldsMax = options.Proxy.FieldsMax,
+                DimMax = options.Proxy.DimMax,
+                PartitionsMax = options.Proxy.PartitionsMax,
+            },
             ownership: ownership,
             probe: process.Platform.PortProbe,
             time: node.Time,

@@ -35,7 +35,12 @@ internal sealed record QueryNodeWiring(QueryNodeRole Role, IComputePool Searchin
             time: node.Time,
             stations: process.Stations,
             loggers: process.Logs,
-            options: options.QueryNode with { Address = node.SessionAddress, Labels = labels })
+            options: options.QueryNode with
+            {
+                Address = node.SessionAddress,
+                Labels = labels,
+                GuaranteeAheadMax = options.Proxy.GuaranteeAheadMax,
+            })
         {
             ConnectToPeer = address => new RemoteQueryNode(process.ConnectToNode(address)),
             RequestSeal = (shard, stop) => seals.RequestSealAsync(shard, shard.Collection, stop),
