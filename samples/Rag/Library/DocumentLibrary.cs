@@ -246,11 +246,8 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         }
     }
 
-    public Task<Answer> AskAsync(string question, CancellationToken ct) => AskAsync(question, ScopeOf([]), ct);
-
-    /// <summary>Answers from the scope's sources and from typed sentences.</summary>
-    public async Task<Answer> AskAsync(string question, Scope scope, CancellationToken ct) =>
-        await WriteAsync(await FindQuotesAsync(question, earlier: null, scope, ct), onText: null, ct);
+    public async Task<Answer> AskAsync(string question, CancellationToken ct) =>
+        await WriteAsync(await FindQuotesAsync(question, earlier: null, ScopeOf([]), ct), onText: null, ct);
 
     public Task<Answer> WriteAsync(Answer quoted, Func<string, Task>? onText, CancellationToken ct) =>
         _answerer.WriteAsync(quoted, onText, ct);

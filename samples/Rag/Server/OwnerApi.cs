@@ -33,8 +33,7 @@ internal sealed class OwnerApi(ServerConnection server, DocumentLibrary library,
     });
 
     /// <summary>The reply is one line, and then stays open: the handler's token is canceled when the caller exits or is killed.</summary>
-    public void MapJoin(Func<RagOptions, CancellationToken, Task<Joined>> admit)
-    {
+    public void MapJoin(Func<RagOptions, CancellationToken, Task<Joined>> admit) =>
         MapPost<RagOptions>(SharedStore.JoinOperation, async (context, options) =>
         {
             using var connected = CancellationTokenSource.CreateLinkedTokenSource(stop, context.RequestAborted);
@@ -49,9 +48,6 @@ internal sealed class OwnerApi(ServerConnection server, DocumentLibrary library,
                 await connected.CancelAsync();
             }
         });
-        // Earlier releases join here, and would send requests without a scope.
-        MapPost<object>("join", (_, _) => throw new InvalidOperationException("A newer release uses this store. Restart this program."));
-    }
 
     private async Task ReplyAsync(HttpContext context, Func<Task<object>> handle) =>
         await context.Response.WriteAsJsonAsync(await new RestartRetry(server).RunAsync(_ => handle(), stop), stop);

@@ -23,9 +23,6 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
         Path.Combine(options.DataFolder, "locks", PassageStore.HashOf($"{options.Address}/{options.Collection}")[..12]);
     private HttpResponseMessage? _membership;
 
-    /// <summary>The address of an owner of an earlier release, which answers only single questions.</summary>
-    private string? _lacksChat;
-
     /// <summary>The address of the last owner that selected this process's folders.</summary>
     private string? Owner { get; set; }
 
@@ -97,10 +94,6 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
             {
                 return answer;
             }
-            if (_lacksChat is { } older && older == Owner)
-            {
-                return await CallAsync<Answer>("ask", folders, request.Text, ct);
-            }
             await Task.Delay(PollInterval, ct);
         }
 
@@ -141,14 +134,6 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
             if (reply.StatusCode == HttpStatusCode.BadGateway)
             {
                 throw new InvalidOperationException($"{(await reply.Content.ReadFromJsonAsync<JsonElement>(ct)).GetProperty("error")}");
-            }
-            if (reply.StatusCode == HttpStatusCode.NotFound && operation == JoinOperation)
-            {
-                throw new InvalidOperationException($"An earlier release uses this store. Stop {FolderLock.FindOwner(_folder)} first.");
-            }
-            if (reply.StatusCode == HttpStatusCode.NotFound && operation == ChatOperation)
-            {
-                _lacksChat = owner;
             }
             using var lines = new StreamReader(await reply.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(ct), leaveOpen: true);
             if (operation == JoinOperation)

@@ -84,7 +84,6 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
     private OwnerApi CreateApi(DocumentLibrary library, PageParts parts, CancellationToken ct)
     {
         var api = new OwnerApi(_server, library, parts.IsOwnerOnly, ct);
-        api.Map<string>("ask", async (scope, question) => await library.AskAsync(question, scope, ct));
         api.MapChat();
         api.Map<string>("note", async (_, sentence) => await library.AddNoteAsync(sentence, ct));
         api.Map<string>("remove-note", async (_, sentence) =>

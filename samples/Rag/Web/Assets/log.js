@@ -32,7 +32,7 @@ export function mountLog() {
     drawing = await import('/webui/tape.js');
     const pace = new drawing.Pace();
     byId('pace').append(drawing.paceControls(pace));
-    drawing.mountLegend?.(byId('legend')); // An older server has none.
+    drawing.mountLegend(byId('legend'));
     pipeline = drawing.connect();
     // A segment's rows include replaced ones and one per source, so their count would contradict the page's passage count.
     tape = drawing.mountTape(host, { pipeline, pace, heading: false, rowCounts: false, detail: byId('way') });
