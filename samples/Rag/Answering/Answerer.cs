@@ -145,7 +145,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     private async Task<ReadOnlyMemory<float>> EmbedAsync(
         string query, PassageStore store, Action<string>? onKeywordsOnly, CancellationToken ct)
     {
-        var mayFallBack = onKeywordsOnly is not null && store.HasWords && !embedder.IsBuiltIn;
+        var mayFallBack = onKeywordsOnly is not null && !store.IsVectorOnly && !embedder.IsBuiltIn;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(ct);
         deadline.CancelAfter(mayFallBack ? QueryEmbeddingTimeout : Timeout.InfiniteTimeSpan);
         try

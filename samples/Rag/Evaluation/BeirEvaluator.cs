@@ -26,8 +26,7 @@ internal sealed class BeirEvaluator(MilvusClient client, Embedder embedder, Answ
         await versions.SwitchToAsync(store.Name, ct);
         try
         {
-            var passages = store.HasWords ? await IndexAsync(set, store, progress, ct)
-                : throw new InvalidOperationException("A BEIR evaluation needs a server with full-text search.");
+            var passages = await IndexAsync(set, store, progress, ct);
             return string.Join(
                 Environment.NewLine,
                 $"BEIR     {set.Documents.Count} documents, {passages} passages, {set.Grades.Count} queries",

@@ -34,10 +34,6 @@ internal sealed class EvaluationCommand(RagOptions options, IScreen screen)
             ShowWeights(report);
             return 0;
         }
-        if (!report.HasFullText)
-        {
-            screen.Info(Wording.NoFullText);
-        }
         if (comparesVectors)
         {
             var large = new LargeStore(client, embedder, $"{options.Collection}_eval_large", options.Passages);

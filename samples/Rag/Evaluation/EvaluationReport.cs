@@ -70,8 +70,7 @@ internal sealed record CollectionResult(string Name, string Use, ImmutableArray<
 }
 
 /// <summary>A whole evaluation; <see cref="Result"/> excludes the calibration collections.</summary>
-/// <param name="HasFullText">Whether the server supports full-text search.</param>
-internal sealed record EvaluationReport(IReadOnlyList<CollectionResult> Collections, bool HasFullText = false)
+internal sealed record EvaluationReport(IReadOnlyList<CollectionResult> Collections)
 {
     /// <summary>Null if it was not measured.</summary>
     public LargeStoreResult? LargeStore { get; init; }

@@ -20,7 +20,6 @@ internal sealed class Evaluator(
         IReadOnlyList<EvaluationCollection> collections, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         var results = new List<CollectionResult>();
-        var hasFullText = true;
         foreach (var folder in collections.GroupBy(c => c.Folder))
         {
             // Named after the folder, so that the passages left by an interrupted run are never mixed with another folder's.
@@ -28,9 +27,8 @@ internal sealed class Evaluator(
                 $"{alias}_{Store.PassageStore.HashOf(folder.Key)[..8]}", DroppedFolder: "", HasDocumentation: false);
             using var library = await DocumentLibrary.OpenAsync(options, client, outside, embedder, answerer, progress, ct);
             var source = await library.AddFolderAsync(folder.Key, progress, ct);
-            hasFullText = library.HasFullText;
             var baseline = new Bm25Baseline(await library.SentencesAsync(source, ct));
-            var isCompared = hasFullText && source.Files.Sum(f => f.Passages) > vectorHits;
+            var isCompared = source.Files.Sum(f => f.Passages) > vectorHits;
             foreach (var collection in folder)
             {
                 var answers = new List<QuestionResult>();
@@ -48,7 +46,7 @@ internal sealed class Evaluator(
             }
             await library.DropAsync(ct);
         }
-        return new EvaluationReport(results, hasFullText);
+        return new EvaluationReport(results);
     }
 
     private static async Task<QuestionResult> AskAsync(

@@ -21,8 +21,7 @@ internal sealed class LargeStore(MilvusClient client, Embedder embedder, string 
 
     private readonly PassageEmbedder _embedder = new(embedder);
 
-    /// <returns>Null where the server has no full-text search, and so there is nothing to compare.</returns>
-    public async Task<LargeStoreResult?> RunAsync(
+    public async Task<LargeStoreResult> RunAsync(
         IReadOnlyList<EvaluationCollection> collections, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         var versions = new CollectionVersions(client, alias);
@@ -30,14 +29,10 @@ internal sealed class LargeStore(MilvusClient client, Embedder embedder, string 
         await versions.SwitchToAsync(store.Name, ct);
         try
         {
-            if (!store.HasWords)
-            {
-                return null;
-            }
             var generated = new GeneratedDocuments(Seed);
             var files = Files(collections, generated).ToList();
             await WriteAsync(store, files, progress, ct);
-            var byMeaning = new PassageStore(client.GetCollection(store.Name));
+            var byMeaning = new PassageStore(client.GetCollection(store.Name)) { IsVectorOnly = true };
             var sources = files.Select(f => f.Source).Distinct().ToList();
             var asked = collections.Where(c => c.Use != EvaluationCollection.Calibration)
                 .SelectMany(c => c.Questions.Where(q => q.IsAnswerable).Select(q => (Source: c.Name, Question: q)));

@@ -14,9 +14,9 @@ internal static class CarryOver
 {
     private const int RowsAtOnce = 256;
 
-    /// <summary>Returns the collection for this model, after moving the alias to it.</summary>
+    /// <summary>Moves the alias to the collection for this model.</summary>
     /// <param name="refit">Discards all vectors, even if the model is the same.</param>
-    public static async Task<PassageStore> OpenAsync(
+    public static async Task OpenAsync(
         CollectionVersions versions, KeptVectors kept, Embedder embedder, bool refit, IProgress<IndexingProgress>? progress,
         CancellationToken ct)
     {
@@ -54,7 +54,6 @@ internal static class CarryOver
         }
         await versions.SwitchToAsync(target.Name, ct);
         await kept.PruneAsync(target, ct);
-        return target;
     }
 
     /// <summary>A typed sentence as a passage.</summary>

@@ -48,13 +48,12 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private volatile Conversation? _lastDrop;
 
     private DocumentLibrary(
-        LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, bool hasWords,
-        KeptVectors kept)
+        LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, KeptVectors kept)
     {
         (_options, _client) = (options, client);
         _collection = client.GetCollection(options.Alias);
-        _store = new PassageStore(_collection, hasWords) { IsServed = IsServed };
-        _byMeaning = new PassageStore(_collection);
+        _store = new PassageStore(_collection) { IsServed = IsServed };
+        _byMeaning = new PassageStore(_collection) { IsVectorOnly = true };
         var passages = new PassageEmbedder(embedder, kept);
         _answerer = answerer;
         _sources = new SourceList(_store, embedder.Dimension);
@@ -78,9 +77,6 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     public ImmutableArray<FileUpdate> Updates => _indexer.Updates.Latest();
 
-    /// <summary>Whether the server supports full-text search.</summary>
-    public bool HasFullText => _store.HasWords;
-
     private bool HasOwnFiles => _sources.All.Any(s => s.Id != ProjectDocumentation.Id && s.Files.Length > 0);
 
     /// <summary>
@@ -95,8 +91,8 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         // The model occupies a pool thread per core. Without spare threads, edits and searches would wait for the pool to grow.
         ThreadPool.SetMinThreads(4 * Environment.ProcessorCount + 4, 1);
         var kept = new KeptVectors(client, options.Alias, embedder);
-        var target = await CarryOver.OpenAsync(new(client, options.Alias), kept, embedder, options.Refit, progress, ct);
-        var library = new DocumentLibrary(options, client, outside, embedder, answerer, target.HasWords, kept);
+        await CarryOver.OpenAsync(new(client, options.Alias), kept, embedder, options.Refit, progress, ct);
+        var library = new DocumentLibrary(options, client, outside, embedder, answerer, kept);
         await library._sources.LoadAsync(ct);
         await library._notes.LoadAsync(ct);
         library._dropped.EmptyTrash(); // left by a crash
@@ -283,7 +279,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         return answer.WithNotice(notice) with { IndexingNotice = notice };
     }
 
-    private PassageStore StoreOf(Scope scope) => new(_collection, _store.HasWords)
+    private PassageStore StoreOf(Scope scope) => new(_collection)
     {
         Restriction = scope.Restriction,
         IsServed = (source, path) => scope.Includes(source, path) && IsServed(source, path),

@@ -240,8 +240,6 @@ internal sealed class Indexer(
             var clock = Stopwatch.StartNew();
             // Deriving the terms is most of the work, and the calling thread has the next batch to read.
             var versions = await Task.Run(() => batch.ConvertAll(b => VersionOf(b.Change)), ct);
-            // Without full-text search, a row that has no vector could not be found at all.
-            versions = store.HasWords ? versions : await embedder.CompleteAsync(versions, ct);
             using var writing = await run.Files.Writing.EnterAsync(ct);
             if (sources.FilesOf(run.Source) != run.Files)
             {

@@ -30,10 +30,10 @@ internal sealed class KeptVectors(MilvusClient client, string alias, Embedder em
             return;
         }
         var model = old.Schema.Description + string.Concat(old.Properties.Values.Order(StringComparer.Ordinal));
-        var kept = client.GetCollection(CollectionName($"{alias}_kept", model, hasWords: false, after: null));
+        var kept = client.GetCollection(CollectionName($"{alias}_kept", model, after: null));
         if (!await client.HasCollectionAsync(kept.Name, ct))
         {
-            var schema = For(old.Dimension, "", hasWords: false);
+            var schema = For(old.Dimension, "");
             schema = new() { Description = old.Schema.Description, Fields = [.. schema.Fields.Where(f => f.Name is Id or Vector)] };
             await client.CreateCollectionAsync(kept.Name, schema, ConsistencyLevel.Strong, cancellationToken: ct);
         }

@@ -40,13 +40,5 @@ internal sealed class PassageEmbedder(Embedder embedder, KeptVectors? kept = nul
         })];
     }
 
-    /// <summary>Replaces the placeholders with vectors.</summary>
-    public async Task<List<FileVersion>> CompleteAsync(List<FileVersion> files, CancellationToken ct)
-    {
-        var pending = files.SelectMany(f => f.Passages).Where(p => !p.HasVector).Select(p => p.Passage);
-        var embedded = new Queue<EmbeddedPassage>(await EmbedAsync([.. pending], ct));
-        return files.ConvertAll(f => f with { Passages = [.. f.Passages.Select(p => p.HasVector ? p : embedded.Dequeue())] });
-    }
-
     private static string KeyOf(Passage passage) => passage.CleanText.Length > 0 ? passage.CleanText.TrimEnd() : passage.Text;
 }

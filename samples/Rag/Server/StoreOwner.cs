@@ -30,10 +30,6 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
                     },
                     _server.Client, backend.Outside, backend.Embedder, backend.Answerer, progress, again),
                 ct));
-            if (!library.HasFullText)
-            {
-                screen.Info(Wording.NoFullText);
-            }
             WarnOfStandaloneServer(screen.Info);
             await ServeAsync(library, onSelected, indexed, ct);
         }

@@ -1,12 +1,13 @@
 using MiniMilvus.Client;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Embedding;
 
 namespace MiniMilvus.Rag.Store;
 
 /// <summary>
-/// One collection for each embedding model, and an alias on the one in use. A new model, or a database that has learned full-text search,
-/// fills a collection of its own while the old one still answers; then the alias moves in one step and the old collection is dropped. A
-/// crash on the way leaves the alias on a complete collection, and the next start begins again.
+/// One collection for each embedding model, and an alias on the one in use. A new model or layout fills a collection of its own while the
+/// old one still answers; then the alias moves in one step and the old collection is dropped. A crash on the way leaves the alias on a
+/// complete collection, and the next start begins again.
 /// </summary>
 internal sealed class CollectionVersions(MilvusClient client, string alias)
 {
@@ -27,33 +28,30 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
         }
     }
 
-    /// <summary>
-    /// The collection for this model, made if need be, loaded either way. Where the database has full-text search it can be searched by
-    /// words.
-    /// </summary>
+    /// <summary>Loads the collection for this model, which is created if necessary.</summary>
     /// <param name="refit">Creates a new collection even if the current one has the same model.</param>
     public async Task<PassageStore> OpenAsync(Embedder embedder, bool refit, CancellationToken ct)
     {
         var current = await CurrentAsync(ct);
-        var stored = current is null || refit ? null : await ModelOfAsync(current, ct);
-        var name = stored is not null && stored.Is(embedder) && PassageSchema.HasLayout(stored.Schema.Description) ? current : null;
-        if (name is null || !PassageSchema.HasWords(stored!.Schema))
+        var target = current is null || refit ? null : await ModelOfAsync(current, ct);
+        if (target is null || !target.Is(embedder) || !PassageSchema.HasLayout(target.Schema.Description)
+            || !PassageSchema.HasWords(target.Schema))
         {
-            name = await CreateWithWordsAsync(embedder, current, ct) ?? name ?? await CreateAsync(embedder, hasWords: false, current, ct);
+            target = await CreateAsync(embedder, current, ct);
         }
-        var target = await ModelOfAsync(name, ct);
         await target.AdoptAsync(embedder, ct);
         await IndexAndLoadAsync(target, ct);
-        var store = new PassageStore(target.Collection, PassageSchema.HasWords(target.Schema));
+        var store = new PassageStore(target.Collection);
         await store.RecoverAsync(ct);
         return store;
     }
 
-    /// <summary>Opens a collection of any layout for reading.</summary>
+    /// <summary>Opens a collection of any layout for reading. Its terms are not read, because a copy derives them again.</summary>
     public static async Task<PassageStore> ReadAsync(StoredModel old, CancellationToken ct)
     {
         await IndexAndLoadAsync(old, ct);
-        return new(old.Collection) { MissingFields = [.. PassageSchema.StoredFields.Except(old.Schema.Fields.Select(f => f.Name))] };
+        var missing = PassageSchema.StoredFields.Except(old.Schema.Fields.Select(f => f.Name));
+        return new(old.Collection) { MissingFields = [.. missing, PassageSchema.Terms] };
     }
 
     public async Task<StoredModel[]> AllAsync(CancellationToken ct) => await Task.WhenAll(
@@ -93,35 +91,21 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
         }
     }
 
-    /// <summary>Null if the database has no full-text search: it rejects functions, or omits them.</summary>
-    private async Task<string?> CreateWithWordsAsync(Embedder embedder, string? after, CancellationToken ct)
+    private async Task<StoredModel> CreateAsync(Embedder embedder, string? after, CancellationToken ct)
     {
-        string name;
-        try
-        {
-            name = await CreateAsync(embedder, hasWords: true, after, ct);
-        }
-        catch (MilvusException e) when (!e.IsRetriable)
-        {
-            return null;
-        }
-        if (PassageSchema.HasWords((await ModelOfAsync(name, ct)).Schema))
-        {
-            return name;
-        }
-        await client.DropCollectionAsync(name, ct);
-        return null;
-    }
-
-    private async Task<string> CreateAsync(Embedder embedder, bool hasWords, string? after, CancellationToken ct)
-    {
-        var name = PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords, after);
+        var name = PassageSchema.CollectionName(alias, embedder.ModelHash, after);
         if (!await client.HasCollectionAsync(name, ct))
         {
-            var schema = PassageSchema.For(embedder.Dimension, embedder.ModelHash, hasWords);
+            var schema = PassageSchema.For(embedder.Dimension, embedder.ModelHash);
             await client.CreateCollectionAsync(name, schema, ConsistencyLevel.Strong, cancellationToken: ct);
         }
-        return name;
+        var created = await ModelOfAsync(name, ct);
+        if (!PassageSchema.HasWords(created.Schema))
+        {
+            await created.Collection.DropAsync(ct);
+            throw MiniMilvusException.Invalid("The server has no full-text search (BM25 functions), which this program needs.");
+        }
+        return created;
     }
 
     private static async Task IndexAndLoadAsync(StoredModel stored, CancellationToken ct)

@@ -44,9 +44,9 @@ internal sealed record PassageRow(
         static string Member(string key, IEnumerable<string> items) => $"{JsonSerializer.Serialize(key)}:{JsonSerializer.Serialize(items)}";
     }
 
-    public static List<FieldData> ToColumns(IReadOnlyList<PassageRow> rows, bool hasWords)
+    public static List<FieldData> ToColumns(IReadOnlyList<PassageRow> rows)
     {
-        List<FieldData> columns =
+        return
         [
             Text(PassageSchema.Id, r => r.Id),
             Text(PassageSchema.Source, r => r.Source),
@@ -64,12 +64,8 @@ internal sealed record PassageRow(
             FieldData.Create(PassageSchema.HasVector, [.. rows.Select(r => r.Content.HasVector)]),
             Number(PassageSchema.Modified, r => r.Modified),
             FieldData.CreateJson(PassageSchema.Properties, [.. rows.Select(r => r.Properties)]),
+            Text(PassageSchema.Terms, r => r.Content.Terms ?? PassageTerms.Of(r.Path, r.Content.Passage)),
         ];
-        if (hasWords)
-        {
-            columns.Add(Text(PassageSchema.Terms, r => r.Content.Terms ?? PassageTerms.Of(r.Path, r.Content.Passage)));
-        }
-        return columns;
 
         FieldData Text(string name, Func<PassageRow, string> value) => FieldData.CreateVarChar(name, [.. rows.Select(value)]);
 

@@ -19,7 +19,7 @@ internal static class PassageSchema
     public const string Units = "units";
     public const string Vector = "vector";
 
-    /// <summary>False while <see cref="Vector"/> is a placeholder. Older servers have no null vectors, and no filter finds them.</summary>
+    /// <summary>False while <see cref="Vector"/> is a placeholder. No filter could find a null vector.</summary>
     public const string HasVector = "has_vector";
 
     /// <summary>The file's modification time in Unix seconds; 0 for other rows, and for a migrated file until it is read again.</summary>
@@ -57,28 +57,20 @@ internal static class PassageSchema
 
     private static readonly Dictionary<string, object> Analyzer = new(StringComparer.Ordinal) { ["tokenizer"] = "whitespace" };
 
-    /// <param name="hasWords">Whether the collection supports full-text search.</param>
-    public static CollectionSchema For(int dimension, string modelHash, bool hasWords)
+    public static CollectionSchema For(int dimension, string modelHash)
     {
         var schema = new CollectionSchema { Description = $"{LayoutMark}{ModelMark}{modelHash}", Fields = Columns(dimension) };
-        if (hasWords)
-        {
-            schema.Fields.Add(FieldSchema.CreateVarchar(Terms, TextBytesMax, enableAnalyzer: true, analyzerParams: Analyzer));
-            schema.Fields.Add(FieldSchema.CreateSparseFloatVector(Words));
-            schema.Functions.Add(FunctionSchema.CreateBm25("bm25", Terms, Words));
-        }
+        schema.Functions.Add(FunctionSchema.CreateBm25("bm25", Terms, Words));
         return schema;
     }
 
-    /// <summary>
-    /// False if the server ignored the BM25 function, and for collections of earlier versions, which analyzed all text as English.
-    /// </summary>
+    /// <summary>False for collections of earlier versions that have no BM25 function, or analyzed all text as English.</summary>
     public static bool HasWords(CollectionSchema schema) => schema.Functions.Any(f => f.InputFieldNames.Contains(Terms));
 
-    /// <summary>The name depends on the model and on full-text search, so that a change of either fills a new collection.</summary>
+    /// <summary>The name depends on the model, so that another model fills a new collection.</summary>
     /// <param name="after">The collection being replaced, if any.</param>
-    public static string CollectionName(string alias, string modelHash, bool hasWords, string? after) =>
-        $"{alias}_{PassageStore.HashOf($"{LayoutMark}{(hasWords ? "terms; " : "")}{modelHash}{after}")[..12]}";
+    public static string CollectionName(string alias, string modelHash, string? after) =>
+        $"{alias}_{PassageStore.HashOf($"{LayoutMark}{modelHash}{after}")[..12]}";
 
     public static bool IsVersionOf(string alias, string collection) =>
         collection.Length == alias.Length + 13 && collection.StartsWith(alias + "_", StringComparison.Ordinal)
@@ -111,5 +103,7 @@ internal static class PassageSchema
         FieldSchema.Create<bool>(HasVector),
         FieldSchema.Create<long>(Modified),
         FieldSchema.CreateJson(Properties),
+        FieldSchema.CreateVarchar(Terms, TextBytesMax, enableAnalyzer: true, analyzerParams: Analyzer),
+        FieldSchema.CreateSparseFloatVector(Words),
     ];
 }

@@ -11,8 +11,7 @@ namespace MiniMilvus.Rag.Store;
 /// Passages in one collection (or behind an alias). Nothing is cached here: texts and vectors live in the server alone, and every read is
 /// Strong, so what anyone has written is found by the next question.
 /// </summary>
-/// <param name="hasWords">Whether the collection supports full-text search.</param>
-internal sealed partial class PassageStore(MilvusCollection collection, bool hasWords = false)
+internal sealed partial class PassageStore(MilvusCollection collection)
 {
     private const int QueryRowsMax = 16_384;
     private const int PassagesAtOnce = 1_000;
@@ -26,11 +25,13 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     /// <summary>With fewer distinct hits than this, a search that is full of copies is repeated without them.</summary>
     private const int DistinctHitsMin = 10;
 
+    private static readonly string[] RowFields = [.. PassageSchema.StoredFields, PassageSchema.Terms];
     private static readonly string IsDocument = $"{PassageSchema.Kind} == \"{PassageSchema.DocumentKind}\"";
 
     public string Name => collection.Name;
 
-    public bool HasWords => hasWords;
+    /// <summary>Omits the BM25 search, so that an evaluation can measure what it adds.</summary>
+    public bool IsVectorOnly { get; init; }
 
     /// <summary>Receives the source and the path of each hit. A withdrawn file is omitted even before its rows are deleted.</summary>
     public Func<string, string, bool> IsServed { get; init; } = (_, _) => true;
@@ -38,10 +39,8 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     /// <summary>Appended to the filter of every search; empty, or a condition that starts with " and".</summary>
     public string Restriction { get; init; } = "";
 
-    /// <summary>The fields that a collection of an earlier layout lacks.</summary>
+    /// <summary>The fields that are not read from a collection that is being migrated.</summary>
     public IReadOnlyList<string> MissingFields { get; init; } = [];
-
-    private string[] RowFields => hasWords ? [.. PassageSchema.StoredFields, PassageSchema.Terms] : PassageSchema.StoredFields;
 
     /// <summary>
     /// The retrieval of answers and of the MCP tool: a hybrid search, best fused rank first. BM25 complements the vector because
@@ -90,7 +89,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
                 searches.Add(Nearest(depth.Vector, $"{filter} and {PassageSchema.HasVector} == true"));
                 searches[^1].ExtraParameters["ef"] = SearchEffort;
             }
-            if (hasWords && words.Length > 0 && depth.Words > 0)
+            if (!IsVectorOnly && words.Length > 0 && depth.Words > 0)
             {
                 searches.Add(new TextAnnSearchRequest(PassageSchema.Words, [words], depth.Words) { Expression = filter });
             }
@@ -281,7 +280,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     {
         if (rows.Count > 0)
         {
-            await collection.UpsertAsync(PassageRow.ToColumns(rows, hasWords), cancellationToken: ct);
+            await collection.UpsertAsync(PassageRow.ToColumns(rows), cancellationToken: ct);
         }
     }
 }

@@ -63,8 +63,6 @@ internal static class Wording
     public static string Percent(double share) =>
         share.ToString("P0", CultureInfo.InvariantCulture).Replace(" ", "", StringComparison.Ordinal);
 
-    public const string NoFullText = "Search   vector search only: this server has no full-text search";
-
     /// <summary>What full-text search adds among thousands of passages.</summary>
     public static IEnumerable<string> Of(LargeStoreResult result) => result.Figures.Select(f => string.Create(
         CultureInfo.InvariantCulture,

@@ -1,4 +1,5 @@
 using MiniMilvus.Client;
+using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Store;
 
@@ -51,33 +52,36 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
     }
 
     [Fact]
-    public async Task A_store_from_before_full_text_search_gets_its_words_and_keeps_its_vectors()
+    public async Task Store_without_full_text_search_gets_its_words_and_keeps_its_vectors()
     {
-        var folder = server.Write(_alias, ("f/a.md", "# Boats\n\nThe red canoe leaks."), ("f/b.md", "Oars are ash."));
-        using var older = new MilvusClient(server.Channel(new OlderServer(refuses: true)));
-        using (var first = await server.OpenAsync(_alias, client: older))
-        {
-            Assert.False(first.HasFullText);
-            await first.RefreshAsync(await first.ListFolderAsync(folder, default), null, default);
-            Assert.Equal(0, first.Status.PendingVectors);
-            await first.AddNoteAsync("The paddle hangs behind the zorblatt.", default);
-        }
-        Directory.Delete(folder, recursive: true);
-        var old = await server.Client.DescribeAliasAsync(_alias);
+        var embedder = server.Model.As("one");
+        var current = PassageSchema.For(embedder.Dimension, embedder.ModelHash);
+        string[] added = [PassageSchema.Terms, PassageSchema.Words];
+        var name = $"{_alias}_0123456789ab";
+        await server.Client.CreateCollectionAsync(
+            name, new CollectionSchema { Description = current.Description, Fields = [.. current.Fields.ExceptBy(added, f => f.Name)] });
+        await server.Client.CreateAliasAsync(name, _alias);
+        var passages = await new PassageEmbedder(embedder).EmbedAsync(
+            [CarryOver.Note("The red canoe leaks."), CarryOver.Note("The paddle hangs behind the zorblatt.")], default);
+        var source = passages[0] with { Passage = CarryOver.Note(new SourceDescription("s", "notes", null, true, 1, []).Encode()) };
+        PassageRow[] stored =
+        [
+            new(PassageStore.IdsOf("s", new("a.md", "hash", 1)).Single(), "s", "a.md", "hash", "document", 1, passages[0]),
+            new(PassageStore.IdOfNote(passages[1].Passage.Text), "note", "", "", "note", 1, passages[1]),
+            new("source", "(sources)", "s", "", "source", 0, source),
+        ];
+        await server.Client.GetCollection(name).InsertAsync([.. PassageRow.ToColumns(stored).ExceptBy(added, c => c.FieldName)]);
         var embedded = server.Model.Embedded;
 
         using var library = await server.OpenAsync(_alias);
 
-        Assert.True(library.HasFullText);
         Assert.Equal(embedded, server.Model.Embedded);
-        Assert.NotEqual(old, await server.Client.DescribeAliasAsync(_alias));
-        Assert.False(await server.Client.HasCollectionAsync(old));
-        Assert.Equal(["a.md", "b.md"], library.Sources.Single().Files.Select(f => f.Path));
-        Assert.Equal("The red canoe leaks.", (await library.AskAsync("Which canoe leaks?", default)).Quotes[0].Text);
-        var zorblatt = await library.AskAsync("What hangs behind the zorblatt?", default);
-        Assert.Equal("The paddle hangs behind the zorblatt.", zorblatt.Quotes[0].Text);
-        using var again = await server.OpenAsync(_alias);
-        Assert.True(again.HasFullText);
+        Assert.False(await server.Client.HasCollectionAsync(name));
+        Assert.Equal(["The paddle hangs behind the zorblatt."], library.Notes);
+        var byWords = await new PassageStore(server.Client.GetCollection(_alias))
+            .FindAsync(new float[embedder.Dimension], Question.SearchTextOf("canoe"), ["s"], limit: 1, default, isByWordsOnly: true);
+        Assert.Equal("The red canoe leaks.", Assert.Single(byWords).Passage.Text);
+        Assert.Equal(passages[0].Vector.ToArray(), byWords[0].Vector.ToArray());
     }
 
     [Theory]
@@ -92,7 +96,7 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
             Description = $"passages 2; model={embedder.ModelHash}",
             Fields =
             [
-                .. PassageSchema.For(embedder.Dimension, "", hasWords: false).Fields.ExceptBy([analyzed, .. added], f => f.Name),
+                .. PassageSchema.For(embedder.Dimension, "").Fields.ExceptBy([analyzed, "terms", "words", .. added], f => f.Name),
                 FieldSchema.CreateVarchar(analyzed, 65_535, enableAnalyzer: true), FieldSchema.CreateSparseFloatVector("words"),
             ],
         };
@@ -114,7 +118,7 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
         var units = Convert.ToBase64String([0, 5, 0, 0, 1, 0, 0, 128, 63, 2, 9, 9, 5, 5, 0, 0, 1, 0, 0, 128, 63, 2, 9, 9]);
         await old.InsertAsync(
         [
-            .. PassageRow.ToColumns(stored, analyzed == "terms").ExceptBy(["units", .. added], c => c.FieldName),
+            .. PassageRow.ToColumns(stored).Where(c => c.FieldName != "units" && schema.Fields.Any(f => f.Name == c.FieldName)),
             FieldData.CreateVarChar("units", [units, ""]),
         ]);
         var embedded = server.Model.Embedded;

@@ -53,7 +53,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         var port = new Uri($"http://{_server.GrpcAddress}").Port;
         using var client = new MilvusClient("127.0.0.1", port);
         var collection = client.GetCollection("killed");
-        var store = new PassageStore(collection, hasWords: true);
+        var store = new PassageStore(collection);
         var source = (await store.SourcesAsync(default)).Select(SourceDescription.Decode).Single(s => s.Folder is not null).Id;
         Task<int>[] readers =
         [

@@ -120,6 +120,6 @@ public sealed class ReplaceTests(LibraryServer server) : IClassFixture<LibrarySe
         using var handler = new Interceptor { BeforeRequest = beforeRequest };
         using var channel = server.Channel(handler);
         using var client = new MilvusClient(channel);
-        await work(new PassageStore(client.GetCollection(store.Name), hasWords: true));
+        await work(new PassageStore(client.GetCollection(store.Name)));
     }
 }

@@ -51,16 +51,14 @@ public sealed class RetrievalTests(LibraryServer server) : IClassFixture<Library
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_server_without_full_text_search_finds_by_vectors_alone(bool refuses)
+    public async Task Server_without_full_text_search_is_rejected_and_keeps_no_collection(bool refuses)
     {
         using var client = new MilvusClient(server.Channel(new OlderServer(refuses)));
-        var store = await OpenAsync(client);
-        await WriteAsync(store, "Fault F-117: the belt is loose.", near: false);
 
-        Assert.False(store.HasWords);
-        Assert.Equal(5, (await store.FindAsync(Vector(near: true), Code, [Source], limit: 5, default)).Count);
-        Assert.Equal(store.Name, Assert.Single(
-            await server.Client.ListCollectionsAsync(), c => PassageSchema.IsVersionOf(_alias, c.Name)).Name);
+        var error = await Assert.ThrowsAnyAsync<Exception>(() => OpenAsync(client));
+
+        Assert.Contains(refuses ? "functions are not supported" : "no full-text search", error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(await server.Client.ListCollectionsAsync(), c => PassageSchema.IsVersionOf(_alias, c.Name));
     }
 
     [Fact]
