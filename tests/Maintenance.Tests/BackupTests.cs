@@ -374,31 +374,32 @@ public sealed class BackupTests
     }
 
     [Fact]
-    public async Task A_file_that_is_gone_and_a_catalog_that_stays_end_it()
+    public async Task Missing_file_that_the_catalog_still_lists_is_a_gap()
     {
         await using var world = await LoggedWorld.StartAsync();
         var segment = await world.BeginSegmentAsync();
         var record = await world.FlushAsync(segment, _ => [new(1, world.Tick)]); // The log does not have it.
         world.Lose(record);
-        var store = new MemoryObjectStore();
-        var refused = await Assert.ThrowsAsync<MiniMilvusException>(() => world.BackUpAsync(store, new BackupPoint.Latest()));
-        Assert.Equal(ErrorKind.NotFound, refused.Kind);
-        Assert.Contains(record.ManifestPath, refused.Message, StringComparison.Ordinal);
-        Assert.Null(await store.HeadAsync(BackupManifest.Key, default));
+        var manifest = await world.BackUpAsync(new MemoryObjectStore(), new BackupPoint.Latest(), hasGaps: true);
+        Assert.Contains(record.ManifestPath, Assert.Single(manifest.Gaps), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Damage_ends_it_without_a_manifest()
+    public async Task Damaged_log_block_is_a_gap()
     {
         await using var world = await LoggedWorld.StartAsync();
         var segment = await world.BeginSegmentAsync();
         var hurt = await world.InsertAsync(segment, 1, 2);
         await world.InsertAsync(segment, 3);
         await world.HurtAsync(hurt);
+        var manifest = await world.BackUpAsync(new MemoryObjectStore(), new BackupPoint.Latest(), hasGaps: true);
+        Assert.Contains("log 'by-dev_0', segment 0, block", Assert.Single(manifest.Gaps), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Backup_without_a_manifest_is_rejected()
+    {
         var store = new MemoryObjectStore();
-        var refused = await Assert.ThrowsAsync<MiniMilvusException>(() => world.BackUpAsync(store, new BackupPoint.Latest()));
-        Assert.Equal(ErrorKind.Corrupted, refused.Kind);
-        Assert.Contains("log 'by-dev_0', segment 0, block", refused.Message, StringComparison.Ordinal);
         var unfinished = await Assert.ThrowsAsync<MiniMilvusException>(() => BackupReader.OpenAsync(store, default).AsTask());
         Assert.Equal(
             "expected backup.json, which a backup writes last, found none: this is an incomplete backup or not a backup",

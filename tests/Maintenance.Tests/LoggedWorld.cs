@@ -418,9 +418,15 @@ internal sealed class LoggedWorld : IAsyncDisposable
         return (comparison, await comparison.RunAsync(Never).ToArrayAsync());
     }
 
-    public Task<BackupManifest> BackUpAsync(IObjectStore target, BackupPoint point, long freshBytesMax = BackupJob.FreshBytesMax) =>
-        new BackupJob(Inspector, new ReadOnlyObjectStore(_objects!), Look(), target, TimeProvider.System, freshBytesMax)
-            .RunAsync("default", "logged", point, Never);
+    public async Task<BackupManifest> BackUpAsync(
+        IObjectStore target, BackupPoint point, long freshBytesMax = 64L << 20, bool hasGaps = false)
+    {
+        var run = new BackupRun(NewSource(), TimeProvider.System) { FreshBytesMax = freshBytesMax };
+        await run.RunAsync(catalog => [BackupRun.Find(catalog, ("default", "logged"))], _ => new(target), point, Never);
+        var manifest = run.Finished.Values.Single().Manifest;
+        Assert.Equal(hasGaps, !manifest.Gaps.IsEmpty);
+        return manifest;
+    }
 
     internal BackupSource NewSource() => new(Inspector, new ReadOnlyObjectStore(_objects!), Look());
 

@@ -20,13 +20,26 @@ internal sealed class BackupRun(BackupSource source, TimeProvider time)
     private readonly StagedFiles _staged = new(source.Files);
     private readonly Dictionary<CollectionId, IObjectStore> _targets = [];
 
-    /// <inheritdoc cref="BackupJob.FreshBytesMax"/>
-    public long FreshBytesMax { get; init; } = BackupJob.FreshBytesMax;
+    /// <summary>How many bytes of rows from the log are buffered before a segment of the backup is written.</summary>
+    public long FreshBytesMax { get; init; } = 64L << 20;
 
     public Func<BackupManifest, Task> Report { get; init; } = _ => Task.CompletedTask;
 
     /// <summary>The finished collections, each with the names that it had.</summary>
     public Dictionary<CollectionId, (BackupManifest Manifest, string Names)> Finished { get; } = [];
+
+    public static CollectionRecord Find(CatalogSnapshot catalog, (string Database, string Name) of)
+    {
+        if (catalog.FindCollection(of.Database, of.Name) is { State: DdlState.Created } found)
+        {
+            return found;
+        }
+
+        var names = catalog.Collections.Values.Where(c => c.Database == of.Database && c.State == DdlState.Created)
+            .Select(c => $"'{c.Name}'").Order(StringComparer.Ordinal).ToList();
+        throw MiniMilvusException.NotFound(ErrorReason.CollectionNotFound,
+            $"database '{of.Database}': expected a collection '{of.Name}', found {(names.Count > 0 ? string.Join(", ", names) : "none")}");
+    }
 
     /// <summary>Returns the catalog whose selected collections are now <see cref="Finished"/>.</summary>
     /// <param name="create">Returns an empty store for a collection's backup.</param>

@@ -16,9 +16,6 @@ internal sealed record BackupSource(LogInspector Logs, IObjectStore Files, Func<
     /// <summary>Why a server would reject the metadata (D2). A backup is then the way to save the rows, but may lack some.</summary>
     public string? MetadataError { get; init; }
 
-    /// <summary>Whether damage is recorded as gaps in the manifests. Otherwise it is an error.</summary>
-    public bool SkipsDamage { get; init; } = true;
-
     public IEnumerable<string> Gaps => MetadataError is null ? [] : [$"later changes may be missing, because {MetadataError}"];
 
     public static async Task<BackupSource> OfAsync(Deployment deployment, CancellationToken ct) =>

@@ -245,7 +245,7 @@ internal sealed class CollectionCut
     private StoredLog LogOf(VChannel shard) => new(_source.Logs, _sources.Find(source => source.Log.Name == shard.PChannel.Name).Log);
 
     private void AddGap(CollectionId collection, string effect, MiniMilvusException damage) =>
-        _gaps.Add(_source.SkipsDamage ? (collection, $"{effect}: {damage.Message}") : throw damage);
+        _gaps.Add((collection, $"{effect}: {damage.Message}"));
 
     private async ValueTask<Timestamp> FindTickAsync(BackupPoint point, Timestamp logged, DateTimeOffset now, CancellationToken ct)
     {

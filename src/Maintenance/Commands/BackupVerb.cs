@@ -50,7 +50,7 @@ internal static class BackupVerb
         using var deployment = await command.OpenAsync(connections, ct);
         using var folder = await BackupFolder.CreateAsync(request.To, ct);
         var run = new BackupRun(await BackupSource.OfAsync(deployment, ct), command.Time);
-        await run.RunAsync(catalog => [BackupJob.Find(catalog, (request.Database, request.Collection))], _ => new(folder.Store), point, ct);
+        await run.RunAsync(catalog => [BackupRun.Find(catalog, (request.Database, request.Collection))], _ => new(folder.Store), point, ct);
         var manifest = run.Finished.Values.Single().Manifest;
         folder.Keep();
         await output.WriteLineAsync($"backed up {Describe(manifest)} to {folder.Path}");

@@ -40,7 +40,7 @@ internal sealed class RowHistoryReader(BackupSource source, TimeProvider time, i
     {
         var metadata = await source.ReadMetadataAsync(ct);
         var catalog = CatalogSnapshot.Of(metadata);
-        var collection = BackupJob.Find(catalog, (database, name));
+        var collection = BackupRun.Find(catalog, (database, name));
         var key = ParseKey(collection, keyText);
         var shard = collection.Channels[key.ShardAmong(collection.Channels.Length)];
 
