@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Client;
+using MiniMilvus.Engine.Lifecycle;
 
 namespace MiniMilvus.Embedded;
 
@@ -9,14 +10,14 @@ namespace MiniMilvus.Embedded;
 /// </summary>
 public sealed class EmbeddedMilvus : IAsyncDisposable, IDisposable
 {
-    private readonly Engine _engine;
+    private readonly Server _server;
     private readonly InProcessInvoker _invoker;
     private readonly Lazy<Task> _closing;
 
-    private EmbeddedMilvus(string folder, bool isTemporary, Engine engine, MilvusClientOptions client)
+    private EmbeddedMilvus(string folder, bool isTemporary, Server server, MilvusClientOptions client)
     {
-        (Folder, _engine) = (folder, engine);
-        _invoker = new InProcessInvoker(engine, TimeProvider.System);
+        (Folder, _server) = (folder, server);
+        _invoker = new InProcessInvoker(server.Roles, TimeProvider.System);
         Client = new MilvusClient(client, _invoker);
         _closing = new(() => ThreadPoolWork.RunDetached(() => CloseAsync(isTemporary)));
     }
@@ -66,15 +67,16 @@ public sealed class EmbeddedMilvus : IAsyncDisposable, IDisposable
             var logs = options.LoggerFactory ?? NullLoggerFactory.Instance;
             var client = options.Client with { LoggerFactory = options.Client.LoggerFactory ?? logs };
             client.Validate();
-            var engine = await Engine.StartAsync(EmbeddedSettings.Bind(folder, options.Settings), logs, ct).ConfigureAwait(false);
-            return new EmbeddedMilvus(folder, isTemporary, engine, client);
+            var settings = EmbeddedSettings.Bind(folder, options.Settings);
+            var server = await InProcessPorts.StartServerAsync(settings, logs, ct).ConfigureAwait(false);
+            return new EmbeddedMilvus(folder, isTemporary, server, client);
         });
 
     private async Task CloseAsync(bool isTemporary)
     {
         await _invoker.DisposeAsync().ConfigureAwait(false);
         Client.Dispose();
-        await _engine.DisposeAsync().ConfigureAwait(false);
+        await _server.DisposeAsync().ConfigureAwait(false);
         if (isTemporary)
         {
             Directory.Delete(Folder, recursive: true);

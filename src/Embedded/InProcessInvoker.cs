@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Engine;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Transport;
@@ -13,7 +14,7 @@ namespace MiniMilvus.Embedded;
 /// Replaces the gRPC channel: it calls the proxy's handlers directly. Size limits and cancellation behave as they do over a connection,
 /// so code that is tested on an embedded database also works against a server.
 /// </summary>
-internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallInvoker, IAsyncDisposable
+internal sealed class InProcessInvoker(RoleHost roles, TimeProvider time) : CallInvoker, IAsyncDisposable
 {
     private const string MilvusServiceName = "milvus.proto.milvus.MilvusService";
     private readonly ConcurrentDictionary<string, Delegate> _handlers = new();
@@ -99,8 +100,8 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
 
     private T Handler<T>(IMethod method)
         where T : Delegate => (T)_handlers.GetOrAdd(method.FullName, _ => method.ServiceName == MilvusServiceName
-        ? typeof(MilvusGrpcService).GetMethod(method.Name)!.CreateDelegate<T>(engine.Service)
-        : typeof(SubscriptionGrpcService).GetMethod(method.Name)!.CreateDelegate<T>(engine.Service.Subscriptions));
+        ? typeof(MilvusGrpcService).GetMethod(method.Name)!.CreateDelegate<T>(roles.Service)
+        : typeof(SubscriptionGrpcService).GetMethod(method.Name)!.CreateDelegate<T>(roles.Service.Subscriptions));
 
     private async Task<T> CallAsync<T>(IMethod method, CallOptions options, Func<ServerCallContext, Task<T>> handle)
     {
@@ -108,9 +109,9 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
         try
         {
             cancel.Token.ThrowIfCancellationRequested();
-            if (engine.Failed.IsCompleted)
+            if (roles.Failed.IsCompleted)
             {
-                var cause = await engine.Failed.ConfigureAwait(false);
+                var cause = await roles.Failed.ConfigureAwait(false);
                 var detail = $"the embedded database has failed; dispose it and open it again: {cause.Message}";
                 throw new RpcException(new Status(StatusCode.FailedPrecondition, detail, cause));
             }

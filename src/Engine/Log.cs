@@ -1,4 +1,5 @@
 using MiniMilvus.Coordinator.Health;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host;
 using MiniMilvus.Index.Quantized.Kernels;
 
@@ -13,8 +14,11 @@ internal static partial class Log
     [LoggerMessage(1001, LogLevel.Information, "listening: gRPC {Grpc}, HTTP {Http}; data in {Folder}; roles {Roles}")]
     public static partial void Listening(ILogger logger, string grpc, string http, string folder, Roles roles);
 
-    [LoggerMessage(1002, LogLevel.Information, "stopped")]
-    public static partial void Stopped(ILogger logger);
+    [LoggerMessage(1002, LogLevel.Information, "stopped in {Stages}")]
+    public static partial void Stopped(ILogger logger, StageTimes stages);
+
+    [LoggerMessage(1080, LogLevel.Information, "started in {Stages}")]
+    public static partial void Started(ILogger logger, StageTimes stages);
 
     [LoggerMessage(1003, LogLevel.Error, "scrub: damaged: {Problem}")]
     public static partial void Damaged(ILogger logger, string problem);

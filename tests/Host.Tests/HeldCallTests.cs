@@ -32,7 +32,14 @@ public sealed class HeldCallTests : IDisposable
     {
         var isAccepted = false;
         var options = _options with { Coordinator = _options.Coordinator with { EnableActiveStandby = mayStandBy } };
-        var hooks = new ServerHooks { BeforeListening = async () => isAccepted = await AcceptsAsync() };
+        var hooks = new ServerHooks
+        {
+            Objects = store =>
+            {
+                isAccepted = Accepts();
+                return store;
+            },
+        };
 
         await using var server = await MiniMilvusServer.StartAsync(options, hooks, default);
 
@@ -42,9 +49,9 @@ public sealed class HeldCallTests : IDisposable
     [Fact]
     public async Task Start_that_fails_before_it_serves_closes_the_port()
     {
-        var hooks = new ServerHooks { BeforeListening = () => throw new InvalidOperationException("injected") };
+        var hooks = new ServerHooks { Objects = _ => throw new InvalidOperationException("injected") };
         await Assert.ThrowsAsync<InvalidOperationException>(() => MiniMilvusServer.StartAsync(_options, hooks, default));
-        Assert.False(await AcceptsAsync());
+        Assert.False(Accepts());
     }
 
     [Theory, InlineData(true), InlineData(false)]
@@ -104,9 +111,9 @@ public sealed class HeldCallTests : IDisposable
         _folder.Delete();
     }
 
-    private async Task<bool> AcceptsAsync()
+    private bool Accepts()
     {
         using var socket = new TcpClient();
-        return await Record.ExceptionAsync(() => socket.ConnectAsync(IPAddress.Loopback, _options.GrpcPort)) is null;
+        return Record.Exception(() => socket.Connect(IPAddress.Loopback, _options.GrpcPort)) is null;
     }
 }

@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
-using MiniMilvus.Core.Memory;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Transport;
 
 namespace MiniMilvus.Host.Tests;
@@ -16,10 +15,8 @@ public sealed class StartingTests
     [InlineData(typeof(QueryNodeGrpcService))]
     public async Task Call_that_comes_before_the_role_has_started_is_to_be_made_again(Type service)
     {
-        await using var roles = new RoleHost(
-            new HostOptions(), Platform.Real, showsNames: false, new MemoryBudget(1000, () => 0), traces: null);
         var services = new ServiceCollection();
-        roles.AddServices(services);
+        new RoleServices(Roles.All).AddTo(services);
         await using var provider = services.BuildServiceProvider();
         var error = Assert.Throws<RpcException>(() => provider.GetService(service));
         Assert.Equal(StatusCode.Unavailable, error.StatusCode);

@@ -55,7 +55,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
     public string RecallJson => Recall is null ? "" : JsonSerializer.Serialize(Recall.Report(), StatisticsJson.Default.FieldRecallArray);
 
     /// <summary>Returns <see cref="ProcessFaults"/>.</summary>
-    public Func<string> FaultsJson { get; init; } = () => "";
+    public Func<string> FaultsJson { get; set; } = () => "";
 
     public void Observe(StreamingNodeRole? streamingNode, TailingLogReader queryReads) =>
         (_streamingNode, _queryReads) = (streamingNode, queryReads);

@@ -1,5 +1,6 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Deployment;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
@@ -10,7 +11,8 @@ using MiniMilvus.Storage.S3;
 namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Decides whether a coordinator keeps its metadata in the bucket, and makes it the owner (decision 30).</summary>
-internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Platform platform, Action<Exception> failed, ILogger logger)
+internal sealed class BucketMetadata(
+    HostOptions options, ServerHooks hooks, Standby standby, Platform platform, Action<Exception> failed, ILogger logger)
 {
     private const string Advice =
         "Nothing was changed; see `minimilvus repair metadata` under \"Old or lost metadata\" in docs/operating/troubleshooting.md";
@@ -95,13 +97,13 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Pla
     private void StandBy(string holder)
     {
         var inUse = $"{options.DataPlace} is in use by {holder}";
-        if (!hooks.WaitsForBucket && !options.Coordinator.EnableActiveStandby)
+        if (!standby.WaitsForBucket && !options.Coordinator.EnableActiveStandby)
         {
             throw MiniMilvusException.Conflict(
                 ErrorReason.Unspecified, $"{inUse}; stop it, or set Coordinator:EnableActiveStandby to wait until it stops");
         }
 
-        hooks.StandingBy();
+        standby.Began();
         Log.StandingBy(logger, inUse);
     }
 }

@@ -3,38 +3,81 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
+using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Host;
+using MiniMilvus.LiveView.Events;
 using MiniMilvus.Transport;
 
 namespace MiniMilvus.Engine.Wiring;
 
-/// <summary>What the stores and roles of one process share.</summary>
+/// <summary>What the stores and roles of one process share. Each start creates a new one, and <see cref="CloseAsync"/> ends it.</summary>
 internal sealed class ProcessContext
 {
-    public required HostOptions Options { get; init; }
+    private readonly ServerSetup _setup;
+    private readonly PreparedPorts _prepared;
 
-    public required Platform Platform { get; init; }
+    public ProcessContext(ServerSetup setup, IPorts ports, PreparedPorts prepared)
+    {
+        (_setup, Ports, _prepared) = (setup, ports, prepared);
+        (Options, Memory) = setup.PlanMemory(setup.Options);
+        var (platform, time) = (setup.Platform, setup.Platform.Time);
+        Logger = Logs.CreateLogger("MiniMilvus.Host");
+        Runner = new(Logger);
+        Services = new(Options.Roles);
+        Events = new(time, prepared.ShowsNames);
+        var slowReads = new SlowReadLog(Options.Proxy.SlowReadTime, Logs.CreateLogger("MiniMilvus.SlowReads"), time);
+        Stations = new[] { Events, prepared.Traces, slowReads, Hooks.Stations }.OfType<IStationSink>()
+            .Aggregate((all, one) => new BothSinks(all, one));
+        Connections = Owned.Add(Connections.ToRoles(Options.RoleSecret, Tls, time, platform.OpenChannel));
+        Peers = new(Connections, time);
+        View = new(Options, Peers, time);
+        Platform = platform with { Processes = platform.Processes.WithExitsIn(platform.Folders, Options, Owned) };
+    }
 
-    public required ServerHooks Hooks { get; init; }
+    /// <summary>Raised before the ports close.</summary>
+    public event Action? StopsServing;
 
-    public required MemoryBudget Memory { get; init; }
+    public HostOptions Options { get; }
 
-    public required IStationSink Stations { get; init; }
+    public Platform Platform { get; }
 
-    public required ILoggerFactory Logs { get; init; }
+    public IPorts Ports { get; }
 
-    public required Connections Connections { get; init; }
+    public MemoryBudget Memory { get; }
 
-    public required IRoleTls? Tls { get; init; }
+    /// <summary>The events of this process's stations, for the live view.</summary>
+    public EventHub Events { get; }
 
-    public required ProcessView View { get; init; }
+    public IStationSink Stations { get; }
 
-    public required OwnedResources Owned { get; init; }
+    public Connections Connections { get; }
 
-    public RoleRunner Runner => field ??= new(Logger);
+    public ClusterClient Peers { get; }
 
-    public ILogger Logger => field ??= Logs.CreateLogger("MiniMilvus.Host");
+    public ProcessView View { get; }
+
+    public RoleServices Services { get; }
+
+    public RoleRunner Runner { get; }
+
+    public OwnedResources Owned { get; } = new();
+
+    public ILogger Logger { get; }
+
+    /// <summary>True from the end of the recovery until the process stops serving.</summary>
+    public bool HasRecovered { get; set; }
+
+    public bool Restarts => _setup.Restarts;
+
+    public ServerHooks Hooks => _setup.Hooks;
+
+    public ILoggerFactory Logs => _setup.Logs;
+
+    public IRoleTls? Tls => _prepared.Tls;
+
+    public Standby Standby => new(_setup.Candidate, Ports.StandBy, Hooks.WarmUpStandby ?? _prepared.WarmUpStandby);
 
     public TimeProvider Time => Platform.Time;
 
@@ -54,4 +97,19 @@ internal sealed class ProcessContext
 
     public IComputePool CreatePool(string name, int threads, int nice = 0, IComputePool? first = null) =>
         Platform.CreatePool(Owned, name, threads, nice, first);
+
+    /// <summary>Accepts no new work. Running calls may finish.</summary>
+    public ValueTask StopServingAsync()
+    {
+        HasRecovered = false;
+        StopsServing?.Invoke();
+        return Events.CloseAsync();
+    }
+
+    /// <summary>Stops the roles and then closes the stores, each in the reverse order of their start.</summary>
+    public async Task CloseAsync()
+    {
+        await Runner.DisposeAsync();
+        await Owned.DisposeAsync();
+    }
 }

@@ -54,21 +54,9 @@ internal sealed record ServerHooks
     /// <summary>The sizes of the metadata journal in a folder.</summary>
     public EmbeddedMetaStoreOptions Journal { get; init; } = new() { JournalReserveBytes = 4 << 20 };
 
-    /// <summary>Acquires the coordinator's lease in a process that restarts its roles after an outage.</summary>
-    public Candidate? Candidate { get; init; }
-
-    /// <summary>Runs while a node stands by. The server sets it, because the warm-up needs ports.</summary>
+    /// <summary>Replaces the rehearsal that runs while a node stands by.</summary>
     public Func<HostOptions, TimeProvider, ILogger, CancellationToken, Task>? WarmUpStandby { get; init; }
-
-    /// <summary>Whether the start waits, instead of failing, while another server owns the metadata in the bucket.</summary>
-    public bool WaitsForBucket { get; init; }
 
     /// <summary>Told how long the takeover of the metadata in the bucket lasted, if it had to wait for a lease.</summary>
     public Action<TimeSpan> WaitedForLease { get; init; } = _ => { };
-
-    /// <summary>Called when a coordinator begins to wait as a standby.</summary>
-    public Action StandingBy { get; init; } = () => { };
-
-    /// <summary>Called when the stores are open, just before the ports are.</summary>
-    public Func<ValueTask> BeforeListening { get; init; } = () => default;
 }

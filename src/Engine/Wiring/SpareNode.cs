@@ -21,7 +21,7 @@ internal sealed class SpareNode(string address, CatalogView catalog, Func<Cancel
     /// <summary>Returns when the node may register.</summary>
     public static async Task StartAsync(Node node, CancellationToken ct)
     {
-        if (node.Process.Hooks.WarmUpStandby is { } warmUp && !node.Options.Has(Roles.Coordinator | Roles.Proxy))
+        if (node.Process.Standby.WarmUp is { } warmUp && !node.Options.Has(Roles.Coordinator | Roles.Proxy))
         {
             var spare = new SpareNode(
                 node.SessionAddress, node.Catalog, token => warmUp(node.Options, node.Time, node.Process.Logger, token), node.Time);

@@ -4,6 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Engine.Deployment;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Host;
 using MiniMilvus.Storage;
@@ -52,6 +53,8 @@ internal sealed class StoreOpener(
     /// <summary>Lets a standby test its link to another process.</summary>
     public Func<string, Task> Ping { get; init; } = address => throw MiniMilvusException.Unavailable($"no connection to {address}");
 
+    public Standby Standby { get; init; } = Standby.None;
+
     public string Place => options.StorageType == StorageType.Local
         ? $"folder {Path.GetFullPath(options.DataFolder)}"
         : $"bucket '{options.Minio.BucketName}' with root path '{options.Minio.RootPath}'";
@@ -84,7 +87,7 @@ internal sealed class StoreOpener(
         }
 
         var etcd = hooks.SharedMeta ?? resources.Add(await EtcdMetaStore.OpenAsync(options.Etcd, _time, ct));
-        var candidate = hooks.Candidate ?? new Candidate(options.Etcd.SessionTimeToLive, isAlone: false, _time);
+        var candidate = Standby.Candidate ?? new Candidate(options.Etcd.SessionTimeToLive, isAlone: false, _time);
         candidate.Processes = _processes;
         var lease = await TakeAsync(
             async () => resources.Add(await candidate.AcquireAsync(etcd, failed, ct)),
@@ -108,7 +111,7 @@ internal sealed class StoreOpener(
             ? await ConnectAsync(mayCreate: true, ct)
             : throw MiniMilvusException.Invalid("MetaType Bucket requires StorageType Remote");
         var journal = new BucketJournal(objects, BucketJournal.ServerPrefix, _time);
-        return await new BucketMetadata(options, hooks, platform, failed, logger).OpenAsync(
+        return await new BucketMetadata(options, hooks, Standby, platform, failed, logger).OpenAsync(
             journal, meta => FindMetadataProblemAsync(meta, objects, ct), async meta => _probed = await ProbeAsync(meta, ct), ct);
     }
 
@@ -129,10 +132,10 @@ internal sealed class StoreOpener(
                 if (attempt == 1)
                 {
                     _hasStoodBy = true;
-                    hooks.StandingBy();
+                    Standby.Began();
                     Log.StandingBy(logger, e.Message.Split(": expected")[0]); // The remaining advice does not apply to a standby.
                     resources.Add(new BackgroundTask(token =>
-                        hooks.WarmUpStandby?.Invoke(options, _time, logger, token) ?? Task.CompletedTask)).Start();
+                        Standby.WarmUp?.Invoke(options, _time, logger, token) ?? Task.CompletedTask)).Start();
                 }
             }
 

@@ -38,6 +38,7 @@ internal sealed record Stores(
             options, process.Hooks, platform, process.Stations, owned, process.Runner.StopFor("metadata store"), process.Logger)
         {
             Ping = process.Pings.PingAsync,
+            Standby = process.Standby,
         };
         var meta = await opener.OpenMetaAsync(
             () => new RemoteMetaStore(process.ToCoordinator, new RepeatedCall(time, TransportLimits.CoordinatorWait)), ct);

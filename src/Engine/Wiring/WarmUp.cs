@@ -20,15 +20,28 @@ namespace MiniMilvus.Engine.Wiring;
 /// Runs on made-up data what a start and its first searches need, while the start itself keeps only one processor busy. Thousands of
 /// methods cannot be compiled ahead: .NET's generics over our types, and loops for this very processor.
 /// </summary>
-internal static class WarmUp
+internal sealed class WarmUp : IAsyncDisposable
 {
     private const int Dimension = 128, Rows = 300, Nearest = 10;
 
-    /// <summary>Touches nothing outside itself: no store, no metric, no log.</summary>
-    public static Task RunAsync(Roles roles, IComputePool pool, CancellationToken ct) =>
-        !RuntimeFeature.IsDynamicCodeCompiled ? Task.CompletedTask : Task.WhenAll(
-            roles == Roles.LogStore ? Task.CompletedTask : pool.RunAsync(ReadCatalog, ct),
-            roles.HasFlag(Roles.QueryNode) ? pool.RunAsync(() => Search(ct), ct) : Task.CompletedTask);
+    private readonly ThreadComputePool _thread = new("warm-up", 1);
+    private readonly Task _running;
+
+    /// <summary>Starts it. It touches nothing outside itself: no store, no metric, no log.</summary>
+    public WarmUp(Roles roles)
+    {
+        _running = !RuntimeFeature.IsDynamicCodeCompiled ? Task.CompletedTask : Task.WhenAll(
+            roles == Roles.LogStore ? Task.CompletedTask : _thread.RunAsync(ReadCatalog, default),
+            roles.HasFlag(Roles.QueryNode) ? _thread.RunAsync(() => Search(default), default) : Task.CompletedTask);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        using (_thread)
+        {
+            await _running;
+        }
+    }
 
     private static CatalogSnapshot ReadCatalog()
     {

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Wiring;
 
@@ -40,54 +39,24 @@ internal static class RunVerb
         }
     }
 
-    /// <summary>
-    /// Runs the server until a role fails. During an <see cref="Outage"/> it stops all roles and starts them again, so recovery follows the
-    /// same path as after a crash.
-    /// </summary>
+    /// <summary>Runs the server until a role fails for another reason than an outage. The log has that failure.</summary>
     internal static async Task ServeAsync(HostOptions options, TextWriter output, TextWriter errors, CancellationToken ct)
     {
-        await using var waiting = new WaitingPort(options);
-        var hooks = new ServerHooks
+        await using var ports = new KestrelPorts(options);
+        var loop = new OutageLoop(ports, Announce, reason => errors.WriteLine($"minimilvus: {reason}"));
+        try
         {
-            StandingBy = () => waiting.State = "standby",
-            WaitsForBucket = true,
-            BeforeListening = waiting.DisposeAsync,
-            Candidate = Candidate.OfProcess(options, TimeProvider.System),
-        };
-        string? reported = null;
-        while (true)
+            await loop.RunAsync(ports.Setup, ct);
+        }
+        catch (MiniMilvusException e) when (options.Roles != Roles.All)
         {
-            waiting.State = "waiting";
-            await (Outage.IsPossible(options) || options.Coordinator.EnableActiveStandby ? waiting.OpenAsync(ct) : Task.CompletedTask);
-            Exception failure;
-            try
-            {
-                await using var server = await MiniMilvusServer.StartAsync(options, hooks, ct);
-                await output.WriteLineAsync(
-                    $"MiniMilvus is ready: gRPC {server.GrpcAddress}, HTTP {server.HttpAddress}, data in {options.DataPlace}");
-                (failure, reported) = (await server.Failed.WaitAsync(ct), null);
-                if (!Outage.Explains(options, failure))
-                {
-                    return;
-                }
-            }
-            catch (MiniMilvusException e) when (Outage.Explains(options, e))
-            {
-                failure = e;
-            }
-            catch (MiniMilvusException e) when (options.Roles != Roles.All)
-            {
-                throw new MiniMilvusException(e.Kind, e.Reason, $"{Describe(options)} cannot start: {e.Message}", e);
-            }
+            throw new MiniMilvusException(e.Kind, e.Reason, $"{Describe(options)} cannot start: {e.Message}", e);
+        }
 
-            if (failure.Message != reported)
-            {
-                await errors.WriteLineAsync($"minimilvus: waiting, and retrying until it succeeds: {reported = failure.Message}");
-            }
-
-            // Another coordinator may have taken over.
-            options = options with { Coordinator = options.Coordinator with { EnableActiveStandby = true } };
-            await Task.Delay(HostLimits.OutagePause, TimeProvider.System, ct);
+        void Announce()
+        {
+            var addresses = ports.Announce();
+            output.WriteLine($"MiniMilvus is ready: gRPC {addresses.Grpc}, HTTP {addresses.Http}, data in {options.DataPlace}");
         }
     }
 

@@ -1,5 +1,3 @@
-using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Host.Wiring;
 using MiniMilvus.Proxy.Rest;
 
 namespace MiniMilvus.Host.Http;
@@ -10,11 +8,12 @@ internal sealed class RestEndpoint
     private static readonly RestEndpoint s_mark = new();
     private static readonly string[] s_paths = [RestApi.Path, RestApi.FirstVersionPath];
 
-    public static void Map(IEndpointRouteBuilder endpoints, RoleHost roles)
+    /// <param name="api">Returns null until the proxy has started.</param>
+    public static void Map(IEndpointRouteBuilder endpoints, Func<RestApi?> api)
     {
         foreach (var path in s_paths)
         {
-            endpoints.Map(path + "/{**route}", context => roles.Rest is { } rest
+            endpoints.Map(path + "/{**route}", context => api() is { } rest
                 ? rest.InvokeAsync(context)
                 : RestApi.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, $"proxy at {context.Request.Host} is starting"))
                 .WithMetadata(s_mark);

@@ -1,7 +1,6 @@
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Grpc;
@@ -14,7 +13,7 @@ namespace MiniMilvus.Host.Security;
 /// Asks whoever calls the API for user and password, before anything else that he sends is read; and whoever looks at /webui/, which shows
 /// everything, for an administrator's.
 /// </summary>
-internal sealed class Login(RoleHost roles)
+internal sealed class Login(AccessControl access)
 {
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
@@ -33,9 +32,9 @@ internal sealed class Login(RoleHost roles)
             var credentials = context.Request.Headers.Authorization.ToString();
             var login = credentials.Length == 0 && isPage // A browser asks once without credentials.
                 ? null
-                : await roles.Access.LogInAsync(
+                : await access.LogInAsync(
                     credentials, context.Connection.RemoteIpAddress?.ToString() ?? "", context.RequestAborted);
-            if (login is not null && (!isPage || roles.Access.IsAdministrator(login.User)))
+            if (login is not null && (!isPage || access.IsAdministrator(login.User)))
             {
                 context.Items[AccessInterceptor.UserKey] = login.User;
                 context.Items[UserLogin.Key] = login;
@@ -45,7 +44,7 @@ internal sealed class Login(RoleHost roles)
 
             if (login is not null)
             {
-                roles.ReportDenial(login.User, "/webui/");
+                access.Failures?.Denied(login.User, "/webui/");
             }
 
             await RefuseAsync(context, isPage, isRest, StatusCode.Unauthenticated, StatusCodes.Status401Unauthorized,
@@ -68,7 +67,7 @@ internal sealed class Login(RoleHost roles)
     {
         using var served = new CancellationTokenSource();
         var serving = next(context);
-        if (await Task.WhenAny(serving, roles.Access.WaitUntilNotAdministratorAsync(login, served.Token)) != serving)
+        if (await Task.WhenAny(serving, access.WaitUntilNotAdministratorAsync(login, served.Token)) != serving)
         {
             context.Abort();
         }

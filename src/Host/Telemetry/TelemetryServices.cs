@@ -4,6 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Wiring;
+using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
@@ -14,7 +15,7 @@ namespace MiniMilvus.Host.Telemetry;
 /// Metrics and traces by OpenTelemetry: Prometheus text at <c>/metrics</c>, and both over OTLP where the usual environment variables name a
 /// collector.
 /// </summary>
-internal static class TelemetryServices
+internal sealed class TelemetryServices : IDisposable
 {
     private const string Prefix = "OTEL_";
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
@@ -30,44 +31,69 @@ internal static class TelemetryServices
     private static readonly string[] s_manySeries =
         ["_proxy_req_", "_streamingnode_", "_cluster_", "_object_", "_checkpoint_lag", "_recall", ".exceptions"];
 
-    /// <returns>What the stations report to; null when nobody collects traces.</returns>
-    public static StationTraces? AddTelemetry(this WebApplicationBuilder builder, bool mayExport)
+    private readonly Dictionary<string, string?> _settings;
+    private readonly Action<OtlpExporterOptions>? _metricsExporter;
+    private readonly Action<OtlpExporterOptions>? _tracesExporter;
+    private MeterProvider? _metrics;
+
+    /// <summary>Only reads and checks the environment variables.</summary>
+    public TelemetryServices(bool mayExport)
     {
-        var settings = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .Select(e => new KeyValuePair<string, string?>((string)e.Key, e.Value as string))
-            .Where(e => mayExport && e.Key.StartsWith(Prefix, StringComparison.Ordinal)).ToDictionary();
-        builder.Configuration.AddInMemoryCollection(settings);
-        var telemetry = builder.Services.AddOpenTelemetry().WithMetrics(metrics =>
+        _settings = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+            .Where(e => mayExport && ((string)e.Key).StartsWith(Prefix, StringComparison.Ordinal))
+            .ToDictionary(e => (string)e.Key, e => e.Value as string);
+        _metricsExporter = IsExported(_settings, "METRICS") ? UseOwnEndpoint(_settings, "METRICS") : null;
+        _tracesExporter = IsExported(_settings, "TRACES") ? UseOwnEndpoint(_settings, "TRACES") : null;
+        Traces = _tracesExporter is null ? null : new StationTraces(TimeProvider.System);
+    }
+
+    /// <summary>What the stations report to; null if traces are not collected.</summary>
+    public StationTraces? Traces { get; }
+
+    /// <summary>Counters miss everything that happens before the first call.</summary>
+    public MeterProvider StartCounting()
+    {
+        if (_metrics is not null)
         {
-            metrics.AddMeter(s_meters).AddView(ViewOf).AddPrometheusExporter(o =>
-            {
-                // The names are those that dashboards know.
-                o.TranslationStrategy = PrometheusAspNetCoreTranslationStrategy.UnderscoreEscapingWithoutSuffixes;
-                (o.ScopeInfoEnabled, o.TargetInfoEnabled, o.ScrapeResponseCacheDurationMilliseconds) = (false, false, 0);
-            });
-            if (IsExported(settings, "METRICS"))
-            {
-                metrics.AddOtlpExporter(UseOwnEndpoint(settings, "METRICS"));
-            }
-        });
-        if (!IsExported(settings, "TRACES"))
-        {
-            return null;
+            return _metrics;
         }
 
-        telemetry.WithTracing(traces => traces.AddSource(StationTraces.Source)
+        var metrics = Sdk.CreateMeterProviderBuilder().AddMeter(s_meters).AddView(ViewOf).AddPrometheusExporter(o =>
+        {
+            // The names are those that dashboards know.
+            o.TranslationStrategy = PrometheusAspNetCoreTranslationStrategy.UnderscoreEscapingWithoutSuffixes;
+            (o.ScopeInfoEnabled, o.TargetInfoEnabled, o.ScrapeResponseCacheDurationMilliseconds) = (false, false, 0);
+        });
+        if (_metricsExporter is not null)
+        {
+            metrics.AddOtlpExporter(_metricsExporter);
+        }
+
+        return _metrics = metrics.Build();
+    }
+
+    public void AddTracing(WebApplicationBuilder builder)
+    {
+        if (_tracesExporter is null)
+        {
+            return;
+        }
+
+        builder.Configuration.AddInMemoryCollection(_settings);
+        builder.Services.AddOpenTelemetry().WithTracing(traces => traces.AddSource(StationTraces.Source)
             // Only API calls to this server. The servers of a rehearsal have no tracer.
             .AddAspNetCoreInstrumentation(o => o.Filter = request => request.RequestServices.GetService<TracerProvider>() is not null
                 && (request.Request.Protocol == HttpProtocol.Http2 || RestEndpoint.Has(request.Request.Path)))
-            .AddOtlpExporter(UseOwnEndpoint(settings, "TRACES")));
-        return new StationTraces(TimeProvider.System);
+            .AddOtlpExporter(_tracesExporter));
     }
 
-    /// <summary>Starts to count, before the roles do.</summary>
-    public static void MapTelemetry(this WebApplication app)
+    public void Map(IEndpointRouteBuilder endpoints) =>
+        endpoints.MapPrometheusScrapingEndpoint(MetricsPath, StartCounting(), configureBranchedPipeline: null, optionsName: null);
+
+    public void Dispose()
     {
-        app.Services.GetRequiredService<MeterProvider>();
-        app.MapPrometheusScrapingEndpoint(MetricsPath);
+        _metrics?.Dispose();
+        Traces?.Dispose();
     }
 
     private static bool IsExported(Dictionary<string, string?> settings, string signal) =>

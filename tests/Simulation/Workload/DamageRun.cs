@@ -139,7 +139,7 @@ internal sealed class DamageRun(SimWorld world, FailingFiles files, Random rando
         (await Cluster.Objects.ListFilesAsync(RecordOf(model).Id, default)).ConvertAll(file => file.Key));
 
     private Task<IReadOnlyList<FaultReport>> FaultsAsync() =>
-        Cluster.Process.CallAsync(async () => (await Cluster.Host.Cluster.ReadAsync(default)).Faults ?? []);
+        Cluster.Process.CallAsync(async () => (await Cluster.Host.Process.View.ReadAsync(default)).Faults ?? []);
 
     private Task<bool> IsTruncatedAsync(List<ChannelCheckpoint> shards) => Cluster.Process.CallAsync(async () =>
         await shards.ToAsyncEnumerable().AllAsync(async (shard, ct) =>

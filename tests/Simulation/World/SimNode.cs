@@ -2,9 +2,8 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using MiniMilvus.Coordinator.Sessions;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
-using MiniMilvus.Engine;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
@@ -14,10 +13,12 @@ using MiniMilvus.Transport;
 
 namespace MiniMilvus.Simulation.World;
 
-/// <summary>A server process. It starts, restarts and stops the real <see cref="RoleHost"/> as <c>minimilvus run</c> does.</summary>
-internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine machine) : INodeProbe
+/// <summary>A server process. It runs the <see cref="OutageLoop"/> as <c>minimilvus run</c> does, with simulated ports.</summary>
+internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine machine) : INodeProbe, IPorts
 {
     private CancellationTokenSource _stop = new();
+    private CancellationTokenSource _serving = new();
+    private Exception? _failedWhileServing;
 
     public Roles Role => role;
 
@@ -61,6 +62,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
     public void Start()
     {
         (Process, _stop) = (new(world.Scheduler, Name, world.NextClockOffset()), new());
+        (_serving, _failedWhileServing) = (new(), null);
         Process.Post(_ => _ = RunAsync(), null);
     }
 
@@ -102,83 +104,19 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
         }
     }
 
-    private async Task RunAsync()
+    Task<string> IPorts.ListenAsync(OpenProcess open, CancellationToken ct)
     {
-        var (process, stop, seams) = (Process, _stop.Token, world.Options.Seams);
-        var options = world.Options.For(role, world.Seed, string.Join(',', world.NodesOf(Roles.Coordinator).Select(n => n.Address)));
-        options = world.Reconfigure(options);
-        var (platform, stores) = Surroundings(world, Machine, process);
-        platform = platform with { PortProbe = this };
-        var hooks = stores with
-        {
-            Candidate = new(options.Coordinator.FailoverTimeout, isAlone: true, process.Time),
-            WaitsForBucket = true,
-            Stations = world.Stations,
-            Imports = files => world.Options.ImportFiles ?? files,
-            Coordinator = (coordinator, catalog) => new CommitWatch(coordinator, catalog, world),
-            Owner = owner => seams.Owner(new WatchedOwner(owner, world.Options.LostAppendReplies, world.Random)),
-            QueryLog = seams.QueryNodeLog,
-            DataLog = seams.DataNodeLog,
-            Queries = node => seams.Queries(new WatchedQueryNode(node, world.Violations)),
-            SegmentFiles = (user, files) => user == Roles.QueryNode ? seams.QueryNodeObjects(files) : seams.DataNodeObjects(files),
-        };
-        while (!stop.IsCancellationRequested)
-        {
-            try
-            {
-                var memory = new MemoryBudget(SimOptions.MemoryBytes);
-                memory.Watch(() => world.IsMemoryFull ? 1 : 0);
-                await ServeAsync(new RoleHost(options, platform, showsNames: true, memory, traces: null) { Hooks = hooks }, stop);
-            }
-            catch (OperationCanceledException) when (stop.IsCancellationRequested)
-            {
-                world.Log.Add("stopped");
-            }
-            catch (MiniMilvusException e) when (Outage.Explains(options, e))
-            {
-                world.Log.Add($"waiting, and retrying until it succeeds: {e.Message}");
-                options = options with { Coordinator = options.Coordinator with { EnableActiveStandby = true } };
-                await Task.Delay(HostLimits.OutagePause, process.Time);
-            }
-            catch (Exception e)
-            {
-                world.Exited(this, e);
-                break;
-            }
-        }
-
-        Kill();
+        world.Network.Listen(new(Process, ServicesOf(open.Process)));
+        return Task.FromResult(Address);
     }
 
-    private async Task ServeAsync(RoleHost host, CancellationToken stop)
-    {
-        using var serving = new CancellationTokenSource();
-        try
-        {
-            await host.OpenAsync(world.Log, stop);
-            world.Network.Listen(new(Process, ServicesOf(host)));
-            await host.StartRolesAsync(Address, stop);
-            world.Started(this, Host = host, serving.Token);
-            await host.WaitForRecoveryAsync(stop);
-            await Task.WhenAny(host.Failed, Task.Delay(Timeout.InfiniteTimeSpan, Process.Time, stop));
-            await host.HandOverAsync();
-            if (host.Failed.IsCompleted)
-            {
-                throw await host.Failed;
-            }
-        }
-        finally
-        {
-            Host = null;
-            serving.Cancel();
-            await host.StopServingAsync();
-            await DrainAsync(host.DrainTime);
-            await host.DisposeAsync();
-        }
-    }
+    void IPorts.Serve(RoleHost roles) => world.Started(this, Host = roles, (_serving = new()).Token);
 
-    private async Task DrainAsync(TimeSpan limit)
+    async Task IPorts.DrainAsync(TimeSpan limit)
     {
+        _failedWhileServing = Host is { Failed.IsCompleted: true } failed ? await failed.Failed : null;
+        Host = null;
+        _serving.Cancel();
         world.Network.StopListening(Process);
         var (connections, began) = (world.Network.ConnectionsTo(Process).ToList(), Process.Time.GetTimestamp());
         connections.SelectMany(c => c.Served).Where(call => !call.IsUnary).ToList().ForEach(call => call.Abort());
@@ -193,6 +131,57 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
         Process.DropCalls();
     }
 
+    private async Task RunAsync()
+    {
+        var (setup, stop) = (CreateSetup(), _stop.Token);
+        try
+        {
+            world.Exited(this, await new OutageLoop(this, ready: () => { }, world.Log.Add).RunAsync(setup, stop));
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            if (_failedWhileServing is { } failure && !Outage.Explains(setup.Options, failure))
+            {
+                world.Exited(this, failure); // A role must not fail during the handover either.
+            }
+        }
+        catch (Exception e)
+        {
+            world.Exited(this, e);
+        }
+
+        Kill();
+    }
+
+    private ServerSetup CreateSetup()
+    {
+        var seams = world.Options.Seams;
+        var options = world.Options.For(role, world.Seed, string.Join(',', world.NodesOf(Roles.Coordinator).Select(n => n.Address)));
+        options = world.Reconfigure(options);
+        var (platform, stores) = Surroundings(world, Machine, Process);
+        return new(options, platform with { PortProbe = this }, world.Log, PlanMemory)
+        {
+            Hooks = stores with
+            {
+                Stations = world.Stations,
+                Imports = files => world.Options.ImportFiles ?? files,
+                Coordinator = (coordinator, catalog) => new CommitWatch(coordinator, catalog, world),
+                Owner = owner => seams.Owner(new WatchedOwner(owner, world.Options.LostAppendReplies, world.Random)),
+                QueryLog = seams.QueryNodeLog,
+                DataLog = seams.DataNodeLog,
+                Queries = node => seams.Queries(new WatchedQueryNode(node, world.Violations)),
+                SegmentFiles = (user, files) => user == Roles.QueryNode ? seams.QueryNodeObjects(files) : seams.DataNodeObjects(files),
+            },
+        };
+    }
+
+    private MemoryPlan PlanMemory(HostOptions options)
+    {
+        var memory = new MemoryBudget(SimOptions.MemoryBytes);
+        memory.Watch(() => world.IsMemoryFull ? 1 : 0);
+        return new(options, memory);
+    }
+
     private static SimChannel OpenChannel(SimWorld world, SimProcess process, Uri address, SocketsHttpHandler handler)
     {
         var isCoordinator = world.NodesOf(Roles.Coordinator).Exists(n => n.Name == address.Host);
@@ -202,10 +191,10 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
     }
 
     /// <summary>Finds a service by the name of its generated class, and creates it once.</summary>
-    private static Func<string, object> ServicesOf(RoleHost host)
+    private static Func<string, object> ServicesOf(ProcessContext process)
     {
         var (services, created) = (new ServiceCollection(), new Dictionary<string, object>());
-        host.AddServices(services);
+        process.Services.AddTo(services);
         return name => created.GetValueOrDefault(name) ?? (created[name] = Create(name.Split('.')[^1]));
 
         object Create(string name)

@@ -9,8 +9,7 @@ namespace MiniMilvus.Engine.Wiring;
 internal static class HealthWiring
 {
     /// <param name="coordinator">Null in a process that is only a log store.</param>
-    /// <param name="ticked">Called whenever the readiness may have changed.</param>
-    public static void Start(ProcessContext process, Stores stores, CoordinatorWiring? coordinator, string address, long id, Action ticked)
+    public static void Start(ProcessContext process, Stores stores, CoordinatorWiring? coordinator, string address, long id)
     {
         var (options, view, runner, leader) = (process.Options, process.View, process.Runner, coordinator?.Role);
         if (process.IsAlone && stores.Bucket is null && stores.Ownership is not OwnerLease && !options.Woodpecker.IsReplicated)
@@ -33,12 +32,12 @@ internal static class HealthWiring
             Ping = process.Pings.PingAsync,
             Send = async (report, ct) =>
                 leader is null ? await LinkWire.SendAsync(process.ToCoordinator, report, ct) : view.Receive(report),
-            Ticked = ticked,
+            Ticked = process.Ports.ReportReadiness,
         };
         runner.Start("link monitor", view.Health.RunAsync);
 
         // Only a process that restarts its roles can resign.
-        if (process.Hooks.Candidate is { } candidate && leader is not null && stores.Ownership is OwnerLease lease && !process.IsAlone)
+        if (process.Standby.Candidate is { } candidate && leader is not null && stores.Ownership is OwnerLease lease && !process.IsAlone)
         {
             runner.Start("succession", ct => candidate.Succession.LeadAsync(stores.Meta, lease.Id, () => leader.Health.Missing, ct));
         }

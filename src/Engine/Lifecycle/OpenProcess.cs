@@ -1,0 +1,47 @@
+using System.Diagnostics.Metrics;
+using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Host;
+using MiniMilvus.Proxy.Access;
+
+namespace MiniMilvus.Engine.Lifecycle;
+
+/// <summary>A process whose stores are open, and whose roles have not started yet.</summary>
+/// <param name="Version">Null unless this process is the coordinator.</param>
+internal sealed record OpenProcess(ProcessContext Process, Stores Stores, AccessControl Access, ClusterVersion? Version)
+{
+    /// <summary>Joins the cluster or becomes its coordinator, and opens the stores.</summary>
+    public static async Task<OpenProcess> OpenAsync(ProcessContext process, CancellationToken ct)
+    {
+        var options = process.Options;
+        if (!options.Has(Roles.Coordinator))
+        {
+            process.Connections.Cluster = await ClusterJoin.RunAsync(process.ToCoordinator, process.Time, ct);
+        }
+
+        var stores = await Stores.OpenAsync(process, ct);
+        var access = new AccessControl(stores.Catalog, RootLogin.PasswordOf(options.Security), process.Time)
+        {
+            Failures = options.Security.AuthorizationEnabled && options.Has(Roles.Proxy)
+                ? new AccessFailures(process.Owned.Add(new Meter("MiniMilvus.Access")), process.Logger, process.Time)
+                : null,
+        };
+        ObserveMemory(process);
+        ClusterVersion? version = null;
+        if (options.Has(Roles.Coordinator) && stores.Data is { } data)
+        {
+            version = await ClusterVersion.OpenAsync(options, stores.Meta, data.LogStores, process.Time, process.Logger, ct);
+        }
+
+        return process.Services.Publish(new OpenProcess(process, stores, access, version));
+    }
+
+    private static void ObserveMemory(ProcessContext process)
+    {
+        var memory = process.Memory;
+        var meter = process.Owned.Add(new Meter("MiniMilvus.Memory"));
+        meter.CreateObservableGauge(
+            "minimilvus_memory_reserved_bytes", () => memory.ReservedBytes, "bytes", "Memory reserved for data, indexes, buffers and jobs");
+        meter.CreateObservableGauge(
+            "minimilvus_memory_client_bytes", () => memory.Messages.ReservedBytes, "bytes", "Memory reserved for calls and streams");
+    }
+}
