@@ -150,38 +150,12 @@ internal static partial class CommandLine
             return Settings.Load(given, parsed.GetValue(file));
         }
 
-        var run = new Command(
-            "run", "Start the server (the default command). Every setting is also an option: --section.key VALUE; see `minimilvus config`")
-        {
-            TreatUnmatchedTokensAsErrors = false,
-        };
-        var exitOnClose = new Option<bool>("--exit-on-stdin-close")
-        {
-            Description = "Stop when standard input closes, so that the server never outlives the program that started it; "
-                + "that program handles Ctrl-C",
-        };
-        root.Add(exitOnClose);
-        run.Add(exitOnClose);
-        var logStores = new Option<int>("--log-stores")
-        {
-            Description = "Also start this many log stores as processes on this machine, to try a replicated log (docs/replication.md)",
-        };
-        root.Add(logStores);
-        run.Add(logStores);
-        Task<int> RunAsync(ParseResult parsed, CancellationToken ct) =>
-            GuardAsync(() => RunVerb.RunAsync(
-                Load(parsed).Options,
-                parsed.GetValue(logStores),
-                parsed.GetValue(exitOnClose) ? Console.OpenStandardInput() : null,
-                ct));
-
-        run.SetAction(RunAsync);
+        AddRun(root, Load);
         var config = new Command("config", "Print every setting with its effective value and its source")
         {
             TreatUnmatchedTokensAsErrors = false,
         };
         config.SetAction((parsed, _) => GuardAsync(() => Task.FromResult(ConfigVerb.Print(Load(parsed)))));
-        root.Add(run);
         root.Add(config);
         root.Add(Collections(Load));
         root.Add(Export(Load));
@@ -197,9 +171,33 @@ internal static partial class CommandLine
         root.Add(Move(Load));
         root.Add(RemoveLogStore(Load));
         root.Add(Cluster(Load, settings));
-        root.TreatUnmatchedTokensAsErrors = false;
-        root.SetAction(RunAsync);
         return root;
+    }
+
+    /// <summary>The root takes the same options, because <c>run</c> is the default command.</summary>
+    private static void AddRun(RootCommand root, Func<ParseResult, Settings> load)
+    {
+        var run = new Command(
+            "run", "Start the server (the default command). Every setting is also an option: --section.key VALUE; see `minimilvus config`");
+        var exitOnClose = new Option<bool>("--exit-on-stdin-close")
+        {
+            Description = "Stop when standard input closes, so that the server never outlives the program that started it; "
+                + "that program handles Ctrl-C",
+        };
+        var logStores = new Option<int>("--log-stores")
+        {
+            Description = "Also start this many log stores as processes on this machine, to try a replicated log (docs/replication.md)",
+        };
+        foreach (var command in new[] { root, run })
+        {
+            command.Add(exitOnClose);
+            command.Add(logStores);
+            command.TreatUnmatchedTokensAsErrors = false;
+            command.SetAction((parsed, ct) => GuardAsync(() => RunVerb.RunAsync(
+                load(parsed).Options, parsed.GetValue(logStores), parsed.GetValue(exitOnClose) ? Console.OpenStandardInput() : null, ct)));
+        }
+
+        root.Add(run);
     }
 
     private static Command Verify(Func<ParseResult, Settings> load)
