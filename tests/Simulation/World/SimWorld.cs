@@ -14,7 +14,7 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Simulation.World;
 
 /// <summary>
-/// A deployment: its machines, stores and network, and its processes, each of which runs the real <see cref="RoleHost"/>. A <i>life</i>
+/// A deployment: its machines, stores and network, and its processes, each of which runs the real <c>Server</c>. A <i>life</i>
 /// lasts from one start of all processes until the first proxy dies, which ends the others too. Within a life, any other process that dies
 /// is restarted alone. No request of an earlier life can still be in a process, which lets the model resolve unknown outcomes.
 /// </summary>
