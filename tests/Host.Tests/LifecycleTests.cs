@@ -64,6 +64,14 @@ public sealed class LifecycleTests : IDisposable
         Assert.Equal(new StageTime("open", TimeSpan.FromMilliseconds(20)), server.StartTimes.Stages[2]);
     }
 
+    [Fact]
+    public async Task Start_does_not_hash_the_root_password()
+    {
+        await using var server = await Server.StartAsync(Setup, _ports, _limit.Token);
+
+        Assert.False(_ports.Opened!.Access.Root.IsHashed);
+    }
+
     [Theory]
     [InlineData("prepare", "release")]
     [InlineData("open stores", "close, release")]
@@ -140,7 +148,7 @@ public sealed class LifecycleTests : IDisposable
         var (failedStarts, failures) = (2, new Queue<Exception>([outage, bug]));
         _ports.AtStep = step => _ = step == "prepare" && failedStarts-- > 0 ? throw outage : step;
         var reports = new List<string>();
-        var loop = new OutageLoop(_ports, ready: () => _ports.Process!.Runner.Fail("test", failures.Dequeue()), reports.Add);
+        var loop = new OutageLoop(_ports, ready: () => _ports.Opened!.Process.Runner.Fail("test", failures.Dequeue()), reports.Add);
 
         Assert.Same(bug, await loop.RunAsync(setup, _limit.Token));
 
@@ -163,7 +171,7 @@ public sealed class LifecycleTests : IDisposable
 
         public Task Building { get; set; } = Task.CompletedTask;
 
-        public ProcessContext? Process { get; private set; }
+        public OpenProcess? Opened { get; private set; }
 
         /// <summary>Only those of the life cycle.</summary>
         public IReadOnlyList<string> Lines => _lines;
@@ -196,14 +204,17 @@ public sealed class LifecycleTests : IDisposable
 
         public Task BuildAsync(ProcessContext process)
         {
-            Process = process;
             process.Owned.Add(new Closing(this));
             return Pass("build", Building);
         }
 
         public void StandBy() => Pass("stand by", 0);
 
-        public Task<string> ListenAsync(OpenProcess open, CancellationToken ct) => Pass("listen", Task.FromResult("test:1"));
+        public Task<string> ListenAsync(OpenProcess open, CancellationToken ct)
+        {
+            Opened = open;
+            return Pass("listen", Task.FromResult("test:1"));
+        }
 
         public void Serve(RoleHost roles) => Pass("serve", 0);
 

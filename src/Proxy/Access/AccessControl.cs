@@ -69,8 +69,8 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
     public bool IsAdministrator(string user) =>
         user == AccessRecord.Root || Of(catalog.Current).Users.GetValueOrDefault(user)?.Roles.Contains(AccessRecord.AdminRole) == true;
 
-    /// <summary>Whether root has a password that was configured or set.</summary>
-    public bool HasRootPassword() => _root.IsChosen(Of(catalog.Current));
+    /// <summary>Whether root has a password that was configured or set. Every start asks, so a configured one is not hashed.</summary>
+    public bool HasRootPassword() => _root.IsConfigured || !RootPassword.IsPublic(Of(catalog.Current));
 
     // Refuses until the catalog is known: else root's first password would do while the server starts.
     internal AccessRecord Of(CatalogSnapshot snapshot) => snapshot.Access is { } stored ? _root.ApplyTo(stored)

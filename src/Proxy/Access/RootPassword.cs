@@ -21,13 +21,17 @@ internal sealed class RootPassword(string configured)
     /// <summary>Salted, so each process has its own until one of them stores it.</summary>
     public string Hash => _hash.Value;
 
+    public bool IsConfigured => configured.Length > 0;
+
+    /// <summary>Whether the slow hash has been computed.</summary>
+    public bool IsHashed => _hash.IsValueCreated;
+
     /// <summary>Whether these credentials are the public default, and nobody has chosen it.</summary>
     public bool Forbids(string user, string password) => user == AccessRecord.Root && password == Public && configured != Public;
 
-    public bool IsChosen(AccessRecord access) =>
-        configured.Length > 0 || !PasswordHash.Matches(Public, access.Users[AccessRecord.Root].PasswordHash);
+    public static bool IsPublic(AccessRecord access) => PasswordHash.Matches(Public, access.Users[AccessRecord.Root].PasswordHash);
 
-    public bool IsOwnHash(string hash) => _hash.IsValueCreated && hash == Hash;
+    public bool IsOwnHash(string hash) => IsHashed && hash == Hash;
 
     /// <summary>Returns the record that is in effect. The next change of a user or role stores it.</summary>
     public AccessRecord ApplyTo(AccessRecord stored) => configured is "" or Public ? stored : _applied.GetValue(stored, Replace);
