@@ -39,6 +39,13 @@ public sealed class ManualTests
     }
 
     [ToolFact("sh", "curl")]
+    public async Task Tour_of_a_restart_runs_as_printed()
+    {
+        await using var shell = new ManualShell();
+        await shell.RunAsync(ManualShell.Blocks("docs/tour/7-restart.md"));
+    }
+
+    [ToolFact("sh", "curl")]
     public async Task Recipes_run_as_printed()
     {
         // The first page starts the server.
