@@ -23,8 +23,7 @@ internal sealed class Checkpoints() : Experiment("checkpoints", order: 3)
     public override IReadOnlyList<(string Name, string Meaning)> Columns =>
     [
         ("x", "the checkpoint interval in rows: StreamingNode:SegmentRowsMax"),
-        ("recovery_ms", "from the end of process start until the segments are loaded and the log is replayed"),
-        ("start_ms", "process start, as in replay"),
+        ("recovery_ms", "the stages start and recover, in which the segments are loaded and the log is replayed"),
         ("replayed_bytes", "the inserts that the query node applied from the log"),
         ("log_bytes", "entries appended to the log before the kill, counted once however many replicas store them"),
         ("file_bytes", "segment files, indexes, saved graphs and compaction output written before the kill"),
@@ -71,7 +70,7 @@ internal sealed class Checkpoints() : Experiment("checkpoints", order: 3)
             await trial.VerifyAsync(collection, ct);
             (string Metric, double Value)[] results =
             [
-                ("recovery_ms", restart.Replayed - restart.Started), ("start_ms", restart.Started), ("replayed_bytes", restart.Bytes),
+                ("recovery_ms", restart.ReplayMs), ("replayed_bytes", restart.Bytes),
                 ("log_bytes", log), ("file_bytes", files), ("written_bytes", log + files),
                 ("offered_rows_per_second", InsertsPerSecond * RowsPerInsert),
                 ("achieved_rows_per_second", load.AchievedPerSecond * RowsPerInsert),

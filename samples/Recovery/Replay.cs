@@ -3,7 +3,7 @@ using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Recovery;
 
-/// <summary>How does recovery grow with the log? Kills a server during inserts and times each phase of its restart.</summary>
+/// <summary>How does recovery grow with the log? Kills a server during inserts and times each stage of its restart.</summary>
 internal sealed class Replay() : Experiment(Key, order: 2)
 {
     public const string Key = "replay";
@@ -13,16 +13,13 @@ internal sealed class Replay() : Experiment(Key, order: 2)
     /// <summary>Indexing is far slower than replay. The long logs that the slope needs would spend the whole run waiting for it.</summary>
     private const int DefaultIndexedRowsMax = 25_000;
 
-    private static readonly (string Label, string Metric)[] s_phases =
-        [("process start", "start_ms"), ("log open", "open_ms"), ("replay", "replay_ms"), ("index", "index_ms")];
-
     public override IReadOnlyList<(string Name, string Meaning)> Columns =>
     [
         ("x", "the number of acknowledged rows at which the server is killed"),
-        ("start_ms", "from the launch of the process until the streaming node is assigned the log"),
-        ("open_ms", "from then until the log is fenced and its end is decided"),
-        ("replay_ms", "from then until the streaming node and the query node have applied the last entry"),
-        ("index_ms", "from then until the server is ready and fewer than QueryNode:GraphStepRows rows wait for the graph, if awaited"),
+        ("series", "the name of a stage; empty for the other metrics"),
+        ("stage_ms", "the duration of a stage of the start, as the server logs it"),
+        ("replay_ms", "the stages start and recover, plus any replay after the server is ready"),
+        ("index_ms", "from when the server is ready until fewer than QueryNode:GraphStepRows rows wait for the graph, if awaited"),
         ("replayed_entries, replayed_bytes", "the inserts that the query node applied from the log, and their size"),
         ("ready_ms, first_answer_ms, all_visible_ms", "from the launch until it is ready, answers a search, and answers a Strong count"),
         ("folder_bytes", "the size of the data folder after the kill, including log stores and a simulated bucket"),
@@ -59,10 +56,14 @@ internal sealed class Replay() : Experiment(Key, order: 2)
             var waitsForIndex = size <= DefaultIndexedRowsMax || trial.Run.Options.ContainsKey(RowsOption);
             var restart = await Restart.MeasureAsync(server, collection, trial.Clock, waitsForIndex, ct);
             var check = await trial.VerifyAsync(collection, ct);
+            foreach (var stage in restart.Stages)
+            {
+                trial.Record(stage.Name, size, "stage_ms", stage.Milliseconds);
+            }
+
             (string Metric, double Value)[] results =
             [
-                ("start_ms", restart.Started), ("open_ms", restart.LogOpen - restart.Started),
-                ("replay_ms", restart.Replayed - restart.LogOpen), ("index_ms", restart.Indexed - restart.Replayed),
+                ("replay_ms", restart.ReplayMs), ("index_ms", restart.Indexed - restart.Ready),
                 ("replayed_entries", restart.Entries), ("replayed_bytes", restart.Bytes), ("folder_bytes", bytes),
                 ("ready_ms", restart.Ready), ("first_answer_ms", restart.FirstAnswer), ("all_visible_ms", restart.AllVisible),
                 ("acked_rows", check.Acknowledged), ("found_rows", check.Found), ("missing_rows", check.Missing),
@@ -75,7 +76,7 @@ internal sealed class Replay() : Experiment(Key, order: 2)
         }
     }
 
-    public override IEnumerable<Figure> Plot(IReadOnlyList<Sample> samples) => [PlotPhases(samples), PlotSlope(samples)];
+    public override IEnumerable<Figure> Plot(IReadOnlyList<Sample> samples) => [PlotStages(samples), PlotSlope(samples)];
 
     private static async Task InsertAndKillAsync(OwnServer server, TestCollection collection, int rows, CancellationToken ct)
     {
@@ -101,7 +102,7 @@ internal sealed class Replay() : Experiment(Key, order: 2)
         }
     }
 
-    private static Figure PlotPhases(IReadOnlyList<Sample> samples)
+    private static Figure PlotStages(IReadOnlyList<Sample> samples)
     {
         var cells = samples.BySetup().SelectMany(setup => setup.GroupBy(s => s.X).OrderBy(size => size.Key)
             .Select(size => (Setup: setup.Key, Rows: size.Key, Samples: size.ToList(), HasIndex: size.Of("index_ms").Count > 0))).ToList();
@@ -109,28 +110,34 @@ internal sealed class Replay() : Experiment(Key, order: 2)
         {
             Categories = [.. cells.Select(c => $"{c.Setup.Label}: {c.Rows:N0}{(c.HasIndex ? "" : " (index not timed)")}")],
         };
-        Mark[] bars = [.. s_phases.Select(phase => new Bars(phase.Label, [.. cells.Select(c => c.Samples.Of(phase.Metric).Mean())]))];
+        List<(string Label, string Metric, string Series)> parts =
+        [
+            .. samples.Of("stage_ms").Select(s => s.Series).Distinct().Select(stage => (stage, "stage_ms", stage)),
+            ("index", "index_ms", ""),
+        ];
+        Mark[] bars = [.. parts.Select(p => new Bars(p.Label, [.. cells.Select(c => c.Samples.Of(p.Metric, p.Series).Mean())]))];
         var findings = cells.GroupBy(c => c.Setup, (_, sizes) => sizes.MaxBy(c => (c.HasIndex, c.Rows))).Select(cell =>
             $"{cell.Setup.Label}: {cell.Rows:N0} rows are searchable after {cell.Samples.Of("all_visible_ms").Mean().Format("ms")}; "
-            + $"{Findings.Longest("phase", s_phases.Select(phase => (phase.Label, cell.Samples.Of(phase.Metric))))}.");
+            + $"{Findings.Longest("stage", cell.Samples.Of("stage_ms").GroupBy(s => s.Series, (name, all) => (name, all.ToList())))}.");
         return new(
-            "replay-phases",
+            "replay-stages",
             "Where recovery time goes",
-            "Each bar is the mean time from launching the new process until its index has caught up. The phases overlap in the server, so "
-            + "they are drawn as consecutive intervals between milestones: the log is assigned, the log is fenced, the last entry is "
-            + "applied, and the server is ready with less than one batch of rows left to index. Searches do not wait for the index: they "
-            + $"scan the rows that it lacks. Above {DefaultIndexedRowsMax:N0} rows, the index is timed only if {RowsOption} is given.",
+            "Each bar shows the mean duration of the stages that the new server logs. It launches its process, resolves the settings, "
+            + "opens the stores, listens, starts the roles, and waits until they have recovered: the logs are fenced and replayed, and "
+            + "the collection is loaded. It is then ready. The last part lasts until less than one batch of rows is left to index. "
+            + "Searches do not wait for the index: they scan the rows that it lacks. "
+            + $"Above {DefaultIndexedRowsMax:N0} rows, the index is timed only if {RowsOption} is given.",
             string.Join(' ', findings),
             [new("", new("time since launch (ms)"), names, bars) { IsStacked = true }])
         {
             Columns = 1,
             Table =
             [
-                ["setup", "rows", .. s_phases.Select(p => $"{p.Label} (ms)"), "all rows searchable (ms)"],
+                ["setup", "rows", .. parts.Select(p => $"{p.Label} (ms)"), "all rows searchable (ms)"],
                 .. cells.Select(c => (string[])
                 [
                     c.Setup.Label, $"{c.Rows:N0}",
-                    .. s_phases.Select(p => p.Metric).Append("all_visible_ms").Select(metric => $"{c.Samples.Of(metric).Mean()}"),
+                    .. parts.Select(p => $"{c.Samples.Of(p.Metric, p.Series).Mean()}"), $"{c.Samples.Of("all_visible_ms").Mean()}",
                 ]),
             ],
         };
@@ -148,7 +155,7 @@ internal sealed class Replay() : Experiment(Key, order: 2)
             "Replay time against the length of the log",
             $"Each dot is one restart, placed at what the query node actually replayed; an entry is an insert of {RowsPerInsert} rows. "
             + "Lines are least-squares fits. The slope is the cost of more log, with its 95 % interval in brackets, and the intercept is "
-            + "the fixed cost of starting the readers. Process start, log open and indexing after the replay are excluded.",
+            + "the fixed cost of starting the roles and fencing the logs. Replay time is that of the stages start and recover.",
             string.Join(' ', findings),
             [new("", new("log replayed (MB)"), new("replay time (ms)"), [.. samples.BySetup().SelectMany(s => Marks(s.Key, Restarts(s)))])])
         {

@@ -1,23 +1,29 @@
 using MiniMilvus.Client;
-using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
 
 namespace MiniMilvus.Recovery;
 
-/// <summary>The milestones of one restart, in milliseconds since the new process was launched.</summary>
-/// <param name="Started">The streaming node has been assigned the log. The runtime, the metadata and the coordinator are up.</param>
-/// <param name="LogOpen">The old writer is fenced and the end of the log is decided.</param>
-/// <param name="Replayed">The streaming node and the query node have both applied the last entry.</param>
-/// <param name="Entries">The inserts that the query node applied from the log.</param>
-/// <param name="Bytes">The size of those entries.</param>
-internal sealed record Restart(double Started, double LogOpen, double Replayed, int Entries, long Bytes)
+/// <summary>One restart. Moments are in milliseconds since the new process was launched.</summary>
+/// <param name="Stages">The stages of the start, as the server has timed them.</param>
+/// <param name="Ready">The server has reported that it is ready.</param>
+/// <param name="LastInsert">The query node has applied the last insert in the log; 0 if there was none.</param>
+internal sealed record Restart(IReadOnlyList<StartStage> Stages, double Ready, double LastInsert)
 {
     private const string WaitingRowsGauge = "minimilvus_querynode_rows_waiting_for_graph";
     private static readonly TimeSpan s_timeMax = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(10);
-    private static readonly Station[] s_stations = [Station.TermGranted, Station.LogFenced, Station.LogReplayed, Station.GrowingVisible];
 
-    public double Ready { get; init; }
+    /// <summary>
+    /// The roles recover from the moment they start. A server stops waiting for a very long replay, whose remainder is added.
+    /// </summary>
+    public double ReplayMs =>
+        Stages.Where(stage => stage.Name is "start" or "recover").Sum(stage => stage.Milliseconds) + Math.Max(0, LastInsert - Ready);
+
+    /// <summary>The inserts that the query node applied from the log.</summary>
+    public int Entries { get; init; }
+
+    /// <summary>The size of those entries.</summary>
+    public long Bytes { get; init; }
 
     /// <summary>An Eventually search has been answered.</summary>
     public double FirstAnswer { get; init; }
@@ -34,7 +40,7 @@ internal sealed record Restart(double Started, double LogOpen, double Replayed, 
     {
         var stepRows = server.Options.QueryNode.GraphStepRows;
         var launched = clock.Now;
-        await server.RestartAsync(s_stations, ct);
+        await server.RestartAsync([Station.GrowingVisible], ct);
         var ready = Elapsed();
         server.Reconnect();
         var indexing = IndexedAsync();
@@ -43,11 +49,21 @@ internal sealed record Restart(double Started, double LogOpen, double Replayed, 
         var allVisible = await AnsweredAsync(
             () => collection.Reader.CountAsync(consistencyLevel: ConsistencyLevel.Strong, cancellationToken: ct));
         var indexed = await indexing;
-        var restart = FromTrace(await server.TraceAsync([], ct), launched);
+        var inserts = await server.TraceAsync([], ct);
+        var lastInsert = inserts.Length == 0 ? 0 : (inserts[^1].Time - launched) * 1000;
+        if (indexed < lastInsert)
+        {
+            indexed = await IndexedAsync(); // The backlog can be briefly empty during a replay that outlasts the start.
+        }
 
-        // A server reports ready without waiting for a very long replay, during which the backlog can be briefly empty.
-        indexed = indexed < restart.Replayed ? await IndexedAsync() : indexed;
-        return restart with { Ready = ready, FirstAnswer = firstAnswer, AllVisible = allVisible, Indexed = indexed };
+        return new(await server.StagesAsync(ct), ready, lastInsert)
+        {
+            Entries = inserts.Length,
+            Bytes = inserts.Sum(insert => insert.Bytes),
+            FirstAnswer = firstAnswer,
+            AllVisible = allVisible,
+            Indexed = indexed,
+        };
 
         double Elapsed() => (clock.Now - launched) * 1000;
 
@@ -89,18 +105,5 @@ internal sealed record Restart(double Started, double LogOpen, double Replayed, 
                 await Task.Delay(s_pollInterval, ct);
             }
         }
-    }
-
-    /// <summary>Uses the events of the collection's log. The server also opens other logs, which are empty.</summary>
-    public static Restart FromTrace(IReadOnlyList<TraceEvent> trace, double launched)
-    {
-        var inserts = trace.Where(e => e.Station == Station.GrowingVisible).ToList();
-        var log = inserts.Count == 0 ? null : new VChannel(inserts[0].Channel).PChannel.Name;
-        var replayed = inserts.Select(Elapsed).Append(Reached(Station.LogReplayed)).Max();
-        return new(Reached(Station.TermGranted), Reached(Station.LogFenced), replayed, inserts.Count, inserts.Sum(e => e.Bytes));
-
-        double Elapsed(TraceEvent e) => (e.Time - launched) * 1000;
-
-        double Reached(Station station) => trace.Where(e => e.Station == station && (log is null || e.Channel == log)).Max(Elapsed);
     }
 }

@@ -1,4 +1,3 @@
-using MiniMilvus.Core.Events;
 using MiniMilvus.Recovery;
 
 namespace MiniMilvus.Experiments.Tests;
@@ -12,7 +11,6 @@ public sealed class RecoveryPlotTests
     {
         var figures = new Replay().Plot(ReplaySamples(s_local)).ToList();
 
-        Assert.Contains("the longest phase is \"index\"", figures[0].Finding, StringComparison.Ordinal);
         Assert.Equal(["local", "3 [3, 3]", "20", "1.00"], figures[1].Table[1]);
     }
 
@@ -25,16 +23,23 @@ public sealed class RecoveryPlotTests
     }
 
     [Fact]
-    public void Milestones_come_from_the_log_of_the_collection()
+    public void Stages_are_stacked_in_the_order_of_the_start_and_followed_by_the_index()
     {
-        TraceEvent[] trace =
-        [
-            new(Station.TermGranted, 11, "dml_0", default, 1, 0, ""), new(Station.LogFenced, 12, "dml_0", default, 1, 0, ""),
-            new(Station.LogReplayed, 13, "dml_0", default, 1, 0, ""), new(Station.GrowingVisible, 14, "dml_0_7v0", default, 5, 100, ""),
-            new(Station.GrowingVisible, 15, "dml_0_7v0", default, 5, 200, ""), new(Station.LogFenced, 19, "dml_1", default, 1, 0, ""),
-        ];
+        var figure = new Replay().Plot(ReplaySamples(s_local)).First();
 
-        Assert.Equal(new Restart(1000, 2000, 5000, Entries: 2, Bytes: 300), Restart.FromTrace(trace, launched: 10));
+        var bars = figure.Panels[0].Marks.Cast<Bars>().Select(bar => $"{bar.Label}={bar.Values[^1]?.Value}");
+        Assert.Equal(["launch=400", "open=10", "recover=1000", "index=4000"], bars);
+        Assert.Contains("the longest stage is \"recover\"", figure.Finding, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(900, 600)]
+    [InlineData(1500, 1100)]
+    public void Replay_time_is_that_of_the_roles_and_includes_a_replay_after_the_start(double lastInsert, double expected)
+    {
+        StartStage[] stages = [new("launch", 300), new("open", 100), new("start", 200), new("recover", 400)];
+
+        Assert.Equal(expected, new Restart(stages, Ready: 1000, lastInsert).ReplayMs);
     }
 
     [Fact]
@@ -97,9 +102,16 @@ public sealed class RecoveryPlotTests
         Assert.Equal("0,0,0,0,0,0,1,0,0,0", RecoveryCsv.Lines(run, samples).Last());
     }
 
-    private static List<Sample> ReplaySamples(Setup setup) => Grid(Replay.Key, setup, [1000, 2000, 4000], x =>
+    private static List<Sample> ReplaySamples(Setup setup) =>
     [
-        ("start_ms", 400), ("open_ms", 10), ("replay_ms", 20 + (3 * x / 500)), ("index_ms", x), ("replayed_bytes", x / 500 * 1e6),
+        .. from stage in Grid(Replay.Key, setup, [1000, 2000, 4000], x => [("launch", 400), ("open", 10), ("recover", x / 4)])
+           select stage with { Series = stage.Metric, Metric = "stage_ms" },
+        .. RestartSamples(setup),
+    ];
+
+    private static List<Sample> RestartSamples(Setup setup) => Grid(Replay.Key, setup, [1000, 2000, 4000], x =>
+    [
+        ("replay_ms", 20 + (3 * x / 500)), ("index_ms", x), ("replayed_bytes", x / 500 * 1e6),
         ("replayed_entries", x / 125), ("acked_rows", 0), ("folder_bytes", 0), ("ready_ms", 0), ("first_answer_ms", 0),
         ("all_visible_ms", 0), ("found_rows", 0), ("missing_rows", 0), ("duplicated_rows", 0), ("changed_rows", 0),
         ("unacked_found_rows", 0),

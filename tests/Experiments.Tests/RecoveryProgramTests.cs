@@ -18,8 +18,10 @@ public sealed class RecoveryProgramTests : IDisposable
         var folder = Assert.Single(Directory.GetDirectories(_output));
         Assert.Empty(Directory.GetDirectories(folder));
         Assert.Equal(
-            ["recovery.csv", "replay-phases.svg", "replay-slope.svg", "report.html", "run.json", "samples.csv"],
+            ["recovery.csv", "replay-slope.svg", "replay-stages.svg", "report.html", "run.json", "samples.csv"],
             Directory.GetFiles(folder).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+        var stages = RunFiles.Read(folder, "Recovery").Samples.Of("stage_ms").FindAll(s => s.X == 4000);
+        Assert.Equal(["launch", "resolve", "open", "listen", "start", "recover"], stages.Select(s => s.Series));
         var lines = await File.ReadAllLinesAsync(Path.Combine(_output, "recovery.csv"));
         Assert.Equal("acked_rows,bytes,ready_ms,first_answer_ms,all_visible_ms,found,missing,doubled,wrong,unacknowledged_found", lines[0]);
         Assert.Equal(3, lines.Length);

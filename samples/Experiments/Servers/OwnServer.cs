@@ -135,6 +135,9 @@ internal sealed class OwnServer : Server
     /// <summary>For how many milliseconds the last start waited for its predecessor's lease on the bucket.</summary>
     public Task<double> LeaseWaitAsync(CancellationToken ct) => Process.AskAsync<double>(new ServerCommand.ReadLeaseWait(), ct);
 
+    /// <summary>The stages of the last start, in order.</summary>
+    public Task<StartStage[]> StagesAsync(CancellationToken ct) => Process.AskAsync<StartStage[]>(new ServerCommand.ReadStages(), ct);
+
     /// <summary>Starts a new process on the same data and port, and returns when it is ready.</summary>
     /// <param name="trace">The stations to trace from the start.</param>
     public async Task RestartAsync(Station[] trace, CancellationToken ct)

@@ -31,6 +31,7 @@ internal static class ServeVerb
         var request = JsonSerializer.Deserialize(Console.ReadLine()!, ServerJson.Default.ServerRequest)!;
         var (trace, lag) = (new StationTrace(request.Trace), new LaggingReader.Control());
         CountingObjectStore? objects = null;
+        StartStage[] stages = [];
         var (leaseWait, stop) = (TimeSpan.Zero, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         new Thread(Obey) { IsBackground = true }.Start();
         try
@@ -45,6 +46,7 @@ internal static class ServeVerb
             };
             await using (var server = await MiniMilvusServer.StartAsync(options, hooks, default))
             {
+                stages = [.. server.StartTimes.Stages.Select(stage => new StartStage(stage.Name, stage.Duration.TotalMilliseconds))];
                 Reply(true);
                 if (await Task.WhenAny(server.Failed, stop.Task) != stop.Task)
                 {
@@ -81,6 +83,9 @@ internal static class ServeVerb
                         break;
                     case ServerCommand.ReadLeaseWait:
                         Reply(leaseWait.TotalMilliseconds);
+                        break;
+                    case ServerCommand.ReadStages:
+                        Reply(stages);
                         break;
                     case ServerCommand.Stop:
                         stop.SetResult();

@@ -16,11 +16,15 @@ internal sealed record ServerRequest(Dictionary<string, string> Settings, Statio
 /// <param name="IsContained">Whether each process gets a new process table, as in a restarted container.</param>
 internal sealed record ServerLaunch(string Program, bool HasInstruments, bool IsContained = false);
 
+/// <summary>One stage of a start, as the server has timed it.</summary>
+internal sealed record StartStage(string Name, double Milliseconds);
+
 [JsonDerivedType(typeof(Trace), nameof(Trace))]
 [JsonDerivedType(typeof(ReadGauge), nameof(ReadGauge))]
 [JsonDerivedType(typeof(Lag), nameof(Lag))]
 [JsonDerivedType(typeof(CountRequests), nameof(CountRequests))]
 [JsonDerivedType(typeof(ReadLeaseWait), nameof(ReadLeaseWait))]
+[JsonDerivedType(typeof(ReadStages), nameof(ReadStages))]
 [JsonDerivedType(typeof(Stop), nameof(Stop))]
 internal abstract record ServerCommand
 {
@@ -34,12 +38,15 @@ internal abstract record ServerCommand
 
     public sealed record ReadLeaseWait : ServerCommand;
 
+    public sealed record ReadStages : ServerCommand;
+
     public sealed record Stop : ServerCommand;
 }
 
 [JsonSerializable(typeof(ServerRequest))]
 [JsonSerializable(typeof(ServerCommand))]
 [JsonSerializable(typeof(TraceEvent[]))]
+[JsonSerializable(typeof(StartStage[]))]
 [JsonSerializable(typeof(ObjectRequestTotals))]
 internal sealed partial class ServerJson : JsonSerializerContext;
 
