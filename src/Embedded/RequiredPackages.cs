@@ -3,6 +3,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Host;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Storage.Catalog;
@@ -15,12 +16,13 @@ internal static class RequiredPackages
 {
     public static void Check(HostOptions options)
     {
-        if (options.StorageType == StorageType.Remote)
+        var plan = DeploymentPlan.Of(options);
+        if (plan.HasBucket)
         {
             OptionalPackage.S3.Require("StorageType Remote");
         }
 
-        if (options.MetaType == MetaType.Etcd)
+        if (plan.HasEtcd)
         {
             OptionalPackage.Etcd.Require("MetaType Etcd");
         }

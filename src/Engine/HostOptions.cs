@@ -137,6 +137,11 @@ public sealed record HostOptions : IValidatableObject
     /// <summary>Where log and segments lie, for messages.</summary>
     public string DataPlace => StorageType == StorageType.Remote ? $"bucket '{Minio.BucketName}'" : Path.GetFullPath(DataFolder);
 
+    /// <summary>Whether this is a standalone server, which runs every role.</summary>
+    internal bool IsStandalone => Roles.HasFlag(Roles.All);
+
+    internal string MetaFolder => Path.Combine(Path.GetFullPath(DataFolder), "meta");
+
     /// <summary>The settings of different roles that contradict each other; a member name is a key.</summary>
     public IEnumerable<ValidationResult> Validate(ValidationContext validationContext)
     {

@@ -1,11 +1,11 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Deployment;
+using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Segments;
-using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
-using MiniMilvus.Storage.S3;
 using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.Quorum;
 
@@ -17,42 +17,26 @@ namespace MiniMilvus.Maintenance;
 /// </summary>
 public sealed class Deployment : IDisposable
 {
-    private static readonly string[] Ours = ["logs", "meta", "objects"];
+    private readonly StoreClients _clients;
     private readonly Func<MetaRange, RepairSource> _sourceOf;
 
     private Deployment(
-        DeploymentOptions options, ReadOnlyDisk? folder, IObjectStore? s3, MetadataView metadata, IProcessConnections connections,
-        TimeProvider time)
+        CommandContext command, DeploymentPlan plan, StoreClients clients, ObjectStorage objects, MetadataView metadata,
+        IProcessConnections connections)
     {
-        (Metadata, IsLocal) = (metadata, s3 is null);
-        if (s3 is not null)
-        {
-            Name = options.Bucket!.Name;
-            var patient = RetryingObjectStore.ForReaders(s3, time);
-            Objects = new ObjectCheck((IObjectStore)patient, metadata.ReadAsync);
-            Store = new ReadOnlyObjectStore(patient);
-        }
-        else
-        {
-            Name = $"folder {Path.GetFullPath(options.DataFolder)}";
-            var objects = LocalObjectStore.View(folder!, "objects");
-            Objects = new ObjectCheck(objects, metadata.ReadAsync);
-            Store = objects;
-        }
-
+        var (options, time, folder) = (command.Options, command.Time, objects.Folder);
+        (_clients, Plan, Metadata, Store) = (clients, plan, metadata, objects.Store);
+        Name = plan.HasBucket ? StoreClients.S3Of(options.Minio).Name : $"folder {Path.GetFullPath(options.DataFolder)}";
+        Objects = Store is LocalObjectStore files ? new ObjectCheck(files, metadata.ReadAsync) : new ObjectCheck(Store, metadata.ReadAsync);
         LogStores = new StoreDirectory(StoresAsync, connections.ConnectLogStore, time);
-        Logs = new LogInspector(
-            s3 is null ? folder : null, Store, LogStores, metadata.ReadAsync, options.Woodpecker, time, LogConsumers.ConsumedOf);
-        Age = new MetadataAge(Name, Store, s3 is null ? folder : null, Logs, metadata.ReadAsync);
-        var local = s3 is null ? folder : null;
-        _sourceOf = read => new(read, Store, local, known =>
-            new LogInspector(local, Store, LogStores, _ => new(known), options.Woodpecker, time, LogConsumers.ConsumedOf));
+        Logs = new LogInspector(folder, Store, LogStores, metadata.ReadAsync, options.Woodpecker, time, LogConsumers.ConsumedOf);
+        Age = new MetadataAge(Name, Store, folder, Logs, metadata.ReadAsync);
+        _sourceOf = read => new(read, Store, folder, known =>
+            new LogInspector(folder, Store, LogStores, _ => new(known), options.Woodpecker, time, LogConsumers.ConsumedOf));
     }
 
     /// <summary>Where log and segments lie, for messages.</summary>
     public string Name { get; }
-
-    public bool IsLocal { get; }
 
     public MetadataView Metadata { get; }
 
@@ -68,36 +52,31 @@ public sealed class Deployment : IDisposable
 
     internal MetadataAge Age { get; }
 
-    private S3ObjectStore? Client { get; init; }
+    internal DeploymentPlan Plan { get; }
 
-    /// <param name="options">Where it lies.</param>
-    /// <param name="connections">Outlive it.</param>
-    /// <param name="notes">Where it is said, once, that metadata cannot be had.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="ct">Ends it.</param>
+    /// <param name="connections">Must outlive the result.</param>
+    /// <param name="notes">Receives one line if the metadata cannot be read. Null makes that an error.</param>
     /// <exception cref="MiniMilvusException">Invalid: no such folder or bucket; Unavailable: the store does not answer.</exception>
-    public static Task<Deployment> OpenAsync(
-        DeploymentOptions options, IProcessConnections connections, TextWriter notes, TimeProvider time, CancellationToken ct) =>
-        OpenAsync(options, DeploymentStores.Real, connections, notes, time, ct);
-
-    /// <param name="notes">Null makes unreadable metadata an error.</param>
     internal static async Task<Deployment> OpenAsync(
-        DeploymentOptions options, DeploymentStores stores, IProcessConnections connections, TextWriter? notes, TimeProvider time,
-        CancellationToken ct)
+        CommandContext command, IProcessConnections connections, TextWriter? notes, CancellationToken ct)
     {
-        var folder = FindFolder(stores, options.DataFolder, isRequired: options.Bucket is null);
-        var client = options.Bucket is { } settings && stores.Bucket is null
-            ? await S3ObjectStore.OpenAsync(settings with { CreatesBucket = false }, time, ct)
-            : null;
+        var clients = command.CreateClients();
         try
         {
-            var bucket = options.Bucket is null ? null : stores.Bucket ?? client;
-            var metadata = new MetadataView(options, connections, folder, bucket, stores.Etcd, notes, time);
-            return new Deployment(options, folder, bucket, metadata, connections, time) { Client = client };
+            var given = DeploymentPlan.OfReader(command.Options);
+            var plan = await given.ResolveAsync(clients, ct);
+            var opener = command.OpenerOf(plan, clients, new OwnedResources()); // A reader acquires none.
+            var objects = await opener.ViewObjectsAsync(ct);
+            var source = await opener.ViewMetadataAsync(connections.ConnectMetadata, ct);
+            var metadata = new MetadataView(source, objects.Store, notes, command.Time)
+            {
+                AlsoSearched = plan != given && !plan.UsesFolder ? $"folder {command.Options.MetaFolder}" : null,
+            };
+            return new Deployment(command, plan, clients, objects, metadata, connections);
         }
         catch
         {
-            client?.Dispose();
+            clients.Dispose();
             throw;
         }
     }
@@ -117,31 +96,12 @@ public sealed class Deployment : IDisposable
 
     internal async Task<RepairSource> ReadForRepairAsync(CancellationToken ct) => _sourceOf((await Metadata.ReadAsync(ct))!);
 
-    public void Dispose()
-    {
-        Client?.Dispose();
-        Metadata.Dispose();
-    }
+    public void Dispose() => _clients.Dispose();
 
     private async ValueTask<MetaRange> StoresAsync(string prefix, CancellationToken ct)
     {
         var known = await Metadata.ReadAsync(ct);
         return new MetaRange(
             [.. (known?.Entries ?? []).Where(e => e.Key.StartsWith(prefix, StringComparison.Ordinal))], known?.Revision ?? 0);
-    }
-
-    private static ReadOnlyDisk? FindFolder(DeploymentStores stores, string folder, bool isRequired)
-    {
-        var exists = stores.FolderExists(folder);
-        if (exists && Ours.Any(name => stores.FolderExists(Path.Combine(folder, name))))
-        {
-            return new ReadOnlyDisk(stores.OpenFolder(folder));
-        }
-
-        return isRequired
-            ? throw MiniMilvusException.Invalid(
-                $"--data '{folder}': expected a data folder, with {string.Join(", ", Ours)} in it, "
-                + $"found {(exists ? "a folder without any of them" : "none")}; for a bucket, use --storageType remote")
-            : null;
     }
 }

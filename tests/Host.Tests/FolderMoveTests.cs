@@ -2,7 +2,7 @@ using System.Text.Json;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
@@ -135,7 +135,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
     public async Task Files_of_the_folder_stay_retired_when_the_metadata_returns_to_it()
     {
         await MoveAsync(Local);
-        await MetadataStores.MoveAsync(
+        await MoveVerb.RunAsync(
             new(Local with { StorageType = StorageType.Remote }, TextWriter.Null) { Hooks = Hooks }, MetaType.Embedded, default);
 
         Assert.Contains("the database was moved", await FindRejectionAsync(Local), StringComparison.Ordinal);
@@ -215,7 +215,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
     private async Task<string> MoveAsync(HostOptions options)
     {
         using var output = new StringWriter();
-        await MetadataStores.MoveAsync(new(options, output) { Hooks = Hooks }, MetaType.Bucket, default);
+        await MoveVerb.RunAsync(new(options, output) { Hooks = Hooks }, MetaType.Bucket, default);
         return output.ToString();
     }
 

@@ -1,7 +1,7 @@
 using System.Buffers;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
@@ -72,7 +72,7 @@ public sealed class MovedMetadataTests : IDisposable
     private async Task<string> MoveAsync(HostOptions options, MetaType to)
     {
         using var output = new StringWriter();
-        await MetadataStores.MoveAsync(new(options, output) { Hooks = Hooks }, to, default);
+        await MoveVerb.RunAsync(new(options, output) { Hooks = Hooks }, to, default);
         return output.ToString();
     }
 

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Wiring;
@@ -112,5 +113,6 @@ public sealed class QueryCacheTests : IDisposable
     }
 
     private static string? Open(HostOptions options, OwnedResources owned) =>
-        ((Storage.Disk.RealDisk?)new QueryCache(options, new Folders(), owned, NullLogger.Instance).OpenDisk())?.Root;
+        ((Storage.Disk.RealDisk?)new QueryCache(options, DeploymentPlan.Of(options), new Folders(), owned, NullLogger.Instance)
+            .OpenDisk())?.Root;
 }

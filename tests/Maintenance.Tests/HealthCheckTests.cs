@@ -1,6 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
@@ -31,7 +32,7 @@ public sealed class HealthCheckTests : IProcessConnections, IDisposable
             new RealDisk(_folder.Path), _meta, settings, TimeProvider.System, NoStations.Instance, "writer");
         await logs.CreateAsync(s_channel.Name, default);
         await MoveAsync(logs, new Term(1));
-        var options = new DeploymentOptions { DataFolder = _folder.Path, CoordinatorAddress = "coordinator:1", Woodpecker = settings };
+        var options = new HostOptions { DataFolder = _folder.Path, CoordinatorAddress = "coordinator:1", Woodpecker = settings };
         var check = new HealthCheck(options, this, TimeProvider.System)
         {
             CheckLinks = async (_, _) =>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO.Enumeration;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.Launcher;
@@ -173,7 +174,7 @@ internal sealed class OwnServer : Server
             }];
         }
 
-        using var bucket = await S3ObjectStore.OpenAsync(Stores.S3Of(Options.Minio), TimeProvider.System, ct);
+        using var bucket = await S3ObjectStore.OpenAsync(StoreClients.S3Of(Options.Minio), TimeProvider.System, ct);
         return await bucket.ListAsync("", ct).Select(found => found.Bytes).ToListAsync(ct);
     }
 
@@ -209,7 +210,7 @@ internal sealed class OwnServer : Server
     /// <summary>Deletes what a server wrote to a real bucket: everything below its own root path.</summary>
     public static async Task DeleteObjectsAsync(HostOptions options)
     {
-        using var bucket = await S3ObjectStore.OpenAsync(Stores.S3Of(options.Minio), TimeProvider.System, default);
+        using var bucket = await S3ObjectStore.OpenAsync(StoreClients.S3Of(options.Minio), TimeProvider.System, default);
         await Parallel.ForEachAsync(await bucket.ListAsync("", default).ToListAsync(), (found, ct) => bucket.DeleteAsync(found.Key, ct));
     }
 

@@ -67,7 +67,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
         var (history, health) = (coordinator.History, coordinator.Health);
         var stores = LogStores = new StoreWatch(meta, time, store =>
             history.Record(store.HasSession ? ClusterEvent.NodeJoined : ClusterEvent.NodeLost, new(NodeIdentity.LogStore, store.Address)));
-        if ((options.Roles & Roles.All) != Roles.All || options.Woodpecker.IsReplicated)
+        if (!options.IsStandalone || options.Woodpecker.IsReplicated)
         {
             runner.Start("log store watch", stores.RunAsync);
         }

@@ -52,7 +52,7 @@ internal static class MemoryShares
     {
         var segment = Fit(options, options.StreamingNode.SegmentBytesMax, s_usual.StreamingNode.SegmentBytesMax, bytesMax / 12);
         var rows = bytesMax / 6 / GraphBytesPerRow;
-        var tail = bytesMax / (options.Roles.HasFlag(Roles.All) ? 32 : 64); // Per log, and a node of a cluster may own 16.
+        var tail = bytesMax / (options.IsStandalone ? 32 : 64); // Per log, and a node of a cluster may own 16.
         var collections = Fit(
             options, options.Coordinator.CollectionsMax, s_usual.Coordinator.CollectionsMax, bytesMax / BytesPerCollection, CollectionsMin);
         return options with

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.Proxy.Access;

@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 
 namespace MiniMilvus.Engine.Lifecycle;
@@ -20,8 +21,18 @@ internal sealed class OutageLoop(IPorts ports, Action ready, Action<string> wait
         setup = setup with { Candidate = Candidate.OfProcess(setup.Options, time) };
         while (true)
         {
-            var failure = await ServeAsync(setup, ct);
-            if (!Outage.Explains(setup.Options, failure))
+            var plan = DeploymentPlan.Of(setup.Options);
+            Exception failure;
+            try
+            {
+                failure = await ServeAsync(setup with { Resolved = resolved => plan = resolved }, ct);
+            }
+            catch (MiniMilvusException e) when (Outage.Explains(plan, e))
+            {
+                failure = e;
+            }
+
+            if (!Outage.Explains(plan, failure))
             {
                 return failure;
             }
@@ -41,16 +52,9 @@ internal sealed class OutageLoop(IPorts ports, Action ready, Action<string> wait
 
     private async Task<Exception> ServeAsync(ServerSetup setup, CancellationToken ct)
     {
-        try
-        {
-            await using var server = await Server.StartAsync(setup, ports, ct);
-            _reported = null;
-            ready();
-            return await server.Failed.WaitAsync(ct);
-        }
-        catch (MiniMilvusException e) when (Outage.Explains(setup.Options, e))
-        {
-            return e;
-        }
+        await using var server = await Server.StartAsync(setup, ports, ct);
+        _reported = null;
+        ready();
+        return await server.Failed.WaitAsync(ct);
     }
 }

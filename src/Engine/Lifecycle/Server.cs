@@ -95,7 +95,7 @@ internal sealed class Server : IAsyncDisposable
                 $"roles {options.Roles}: expected --coordinator HOST:PORT, because no coordinator runs in this process");
         }
 
-        return new ProcessContext(setup, ports, prepared);
+        return await ProcessContext.ResolveAsync(setup, ports, prepared, ct);
     }
 
     /// <summary>The ports are built meanwhile, because that takes about as long and needs no store.</summary>

@@ -1,3 +1,4 @@
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 
@@ -14,6 +15,9 @@ internal sealed record ServerSetup(HostOptions Options, Platform Platform, ILogg
 
     /// <summary>Set by the <see cref="OutageLoop"/>, so that the coordinator remembers its leases from one start to the next.</summary>
     public Candidate? Candidate { get; init; }
+
+    /// <summary>Tells the <see cref="OutageLoop"/> where the stores are, even if the start fails afterwards.</summary>
+    public Action<DeploymentPlan> Resolved { get; init; } = _ => { };
 
     /// <summary>Whether the process starts its roles again after an outage, instead of exiting.</summary>
     public bool Restarts => Candidate is not null;

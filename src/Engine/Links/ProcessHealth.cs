@@ -35,7 +35,7 @@ internal sealed class ProcessHealth(HostOptions options, long id, string address
     /// <summary>Null for local storage.</summary>
     public required ProbedBucket? Bucket { get; init; }
 
-    /// <inheritdoc cref="Stores.Etcd"/>
+    /// <inheritdoc cref="Deployment.Stores.Etcd"/>
     public required OwnedMetaStore? Etcd { get; init; }
 
     public required Func<IEnumerable<StoreStatus>> LogStores { get; init; }
@@ -115,7 +115,7 @@ internal sealed class ProcessHealth(HostOptions options, long id, string address
         }
         else
         {
-            await (peer == Peer.Bucket ? Bucket!.ProbeAsync(whenIdle: (options.Roles & Roles.All) != Roles.All, ct) : Ping(peer.Address));
+            await (peer == Peer.Bucket ? Bucket!.ProbeAsync(whenIdle: !options.IsStandalone, ct) : Ping(peer.Address));
         }
     }
 }

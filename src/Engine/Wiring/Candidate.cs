@@ -26,6 +26,9 @@ internal sealed class Candidate(TimeSpan timeToLive, bool isAlone, TimeProvider 
         isAlone: true,
         time);
 
+    /// <summary>For a command, and for a server that does not restart its roles.</summary>
+    public static Candidate OfOneStart(HostOptions options, TimeProvider time) => new(options.Etcd.SessionTimeToLive, isAlone: false, time);
+
     /// <summary>As <see cref="OwnerLease.AcquireAsync"/>. After an expiry, the next lease is longer, so leadership does not flap.</summary>
     public Task<OwnerLease> AcquireAsync(IMetaStore meta, Action<Exception> lost, CancellationToken ct)
     {

@@ -43,7 +43,7 @@ internal sealed class ClusterVersion
     {
         var (cluster, stored) = (await DeploymentMark.FindIdAsync(meta, ct), await DeploymentMark.FindVersionAsync(meta, ct));
         var version = new ClusterVersion(meta, cluster, stored ?? ProtocolVersion.Current, options.ClusterVersionDelay, time, logger);
-        if (stored < ProtocolVersion.Current && options.Roles.HasFlag(Roles.All) && (await stores.ListAsync(ct)).Count == 0
+        if (stored < ProtocolVersion.Current && options.IsStandalone && (await stores.ListAsync(ct)).Count == 0
             && (await meta.RangeAsync(CatalogKeys.SessionPrefix, ct)).Entries.All(e => CatalogCodec.Session(e).Address.Length == 0))
         {
             version._required = ProtocolVersion.Current;

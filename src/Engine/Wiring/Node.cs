@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Events;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Host;
 using MiniMilvus.Proxy.Streaming;
 using MiniMilvus.Storage.Catalog;
@@ -32,7 +33,7 @@ internal sealed class Node
     public string Address { get; }
 
     /// <summary>The address in the catalog, which is empty for a standalone server.</summary>
-    public string SessionAddress => Process.IsAlone ? "" : Address;
+    public string SessionAddress => Process.Plan.IsStandalone ? "" : Address;
 
     /// <summary>A random number that distinguishes this start from all others.</summary>
     public long Id { get; }

@@ -1,5 +1,5 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host;
+using MiniMilvus.Engine.Deployment;
 
 namespace MiniMilvus.Engine.Wiring;
 
@@ -7,22 +7,18 @@ namespace MiniMilvus.Engine.Wiring;
 internal static class Outage
 {
     /// <summary>Whether the process needs another service, and so may have to wait before it can serve.</summary>
-    public static bool IsPossible(HostOptions options) =>
-        !options.Has(Roles.Coordinator) || options.MetaType != MetaType.Embedded || options.StorageType == StorageType.Remote;
+    public static bool IsPossible(DeploymentPlan plan) => !plan.IsInOneFolder;
 
-    public static bool Explains(HostOptions options, Exception failure) =>
-        IsPossible(options)
+    public static bool Explains(DeploymentPlan plan, Exception failure) =>
+        IsPossible(plan)
         && failure is MiniMilvusException { Kind: ErrorKind.Unavailable or ErrorKind.OutcomeUnknown } error
         && (error.Reason != ErrorReason.DiskFull || error.InnerException is not (null or IOException)) // A full bucket is an outage.
         && failure.InnerException switch
         {
             // A failing local disk is also reported as Unavailable, but waiting does not repair it.
-            IOException or UnauthorizedAccessException => !UsesDisk(options),
+            IOException or UnauthorizedAccessException => !plan.UsesFolder && !plan.IsLogStore,
             MiniMilvusException { Kind: ErrorKind.Fenced or ErrorKind.NotFound } => true, // The lease expired during the outage.
-            MiniMilvusException cause => Explains(options, cause),
+            MiniMilvusException cause => Explains(plan, cause),
             _ => true,
         };
-
-    private static bool UsesDisk(HostOptions options) => options.StorageType == StorageType.Local || options.Has(Roles.LogStore)
-        || (options.MetaType == MetaType.Embedded && options.Has(Roles.Coordinator));
 }

@@ -24,7 +24,7 @@ internal sealed class OverdueCleanup(Node node, StreamingNodeRole? streamingNode
             hasOldFiles = false;
         });
         await Task.WhenAny(Task.Delay(Timeout.InfiniteTimeSpan, time, stop));
-        if (dataNode is null || !node.Process.IsAlone || node.Process.Runner.Failed.IsCompleted
+        if (dataNode is null || !node.Process.Plan.IsStandalone || node.Process.Runner.Failed.IsCompleted
             || time.GetElapsedTime(startedAt) > HostLimits.ShortRun)
         {
             return;

@@ -3,6 +3,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Engine.Telemetry;
@@ -18,8 +19,9 @@ internal sealed class ProcessContext
     private readonly ServerSetup _setup;
     private readonly PreparedPorts _prepared;
 
-    public ProcessContext(ServerSetup setup, IPorts ports, PreparedPorts prepared)
+    private ProcessContext(ServerSetup setup, IPorts ports, PreparedPorts prepared, DeploymentPlan plan, StoreClients clients)
     {
+        (Plan, Clients) = (plan, Owned.Add(clients));
         (_setup, Ports, _prepared) = (setup, ports, prepared);
         (Options, Memory) = setup.PlanMemory(setup.Options);
         var (platform, time) = (setup.Platform, setup.Platform.Time);
@@ -33,13 +35,17 @@ internal sealed class ProcessContext
         Connections = Owned.Add(Connections.ToRoles(Options.RoleSecret, Tls, time, platform.OpenChannel));
         Peers = new(Connections, time);
         View = new(Options, Peers, time);
-        Platform = platform with { Processes = platform.Processes.WithExitsIn(platform.Folders, Options, Owned) };
+        Platform = platform with { Processes = platform.Processes.WithExitsIn(platform.Folders, Options, plan, Owned) };
     }
 
     /// <summary>Raised before the ports close.</summary>
     public event Action? StopsServing;
 
     public HostOptions Options { get; }
+
+    public DeploymentPlan Plan { get; }
+
+    public StoreClients Clients { get; }
 
     public Platform Platform { get; }
 
@@ -81,14 +87,28 @@ internal sealed class ProcessContext
 
     public TimeProvider Time => Platform.Time;
 
-    /// <summary>Whether this is a standalone server, which runs every role.</summary>
-    public bool IsAlone => Options.Roles.HasFlag(Roles.All);
-
     /// <summary>Shared by all calls, so that they all learn which coordinator is the leader.</summary>
     public CallInvoker ToCoordinator => field ??= Connections.ConnectToCoordinator(Options.CoordinatorAddress);
 
     /// <summary>Has its own connections, because the cluster view closes one after a much shorter timeout.</summary>
     public ClusterClient Pings => field ??= new(Connections, Time) { ReportTimeout = LinkMonitor.ProbeTimeout };
+
+    /// <summary>Finds out what the deployment is, without locking or writing to any of its stores.</summary>
+    public static async Task<ProcessContext> ResolveAsync(ServerSetup setup, IPorts ports, PreparedPorts prepared, CancellationToken ct)
+    {
+        var clients = new StoreClients(setup.Options, setup.Platform, setup.Hooks);
+        try
+        {
+            var plan = await DeploymentPlan.Of(setup.Options).ResolveAsync(clients, ct);
+            setup.Resolved(plan);
+            return new ProcessContext(setup, ports, prepared, plan, clients);
+        }
+        catch
+        {
+            clients.Dispose();
+            throw;
+        }
+    }
 
     public CallInvoker Connect(string address) => Connections.Connect(address);
 

@@ -1,3 +1,4 @@
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Host;
 using MiniMilvus.Storage;
 
@@ -11,15 +12,14 @@ internal sealed record ProcessTable(string Self, Func<string, bool> IsAlive, Fun
     /// <summary>
     /// Extends the table to the other containers that use the data folder, so that a restarted one does not wait for its own leases.
     /// </summary>
-    public ProcessTable WithExitsIn(Folders folders, HostOptions options, OwnedResources owned)
+    public ProcessTable WithExitsIn(Folders folders, HostOptions options, DeploymentPlan plan, OwnedResources owned)
     {
-        var isLogStore = options.Has(Roles.LogStore);
-        var usesEtcd = options.MetaType == MetaType.Etcd;
-        var holdsLease = isLogStore || (options.Has(Roles.Coordinator) && (usesEtcd || options.StorageType == StorageType.Remote));
+        var holdsLease = plan.IsLogStore || (options.Has(Roles.Coordinator) && !plan.IsInOneFolder);
 
         // A diskless process stays diskless.
-        var usesFolder = isLogStore || options.StorageType == StorageType.Local || options.ChosenMetaType == MetaType.Embedded
-            || (options.Cache.DiskBytesMax != 0 && (folders.Exists(options.DataFolder) || (!usesEtcd && options.Cache.Folder.Length == 0)));
+        var createsCache = !plan.HasEtcd && options.Cache.Folder.Length == 0;
+        var usesFolder = plan.IsLogStore || plan.UsesFolder
+            || (options.Cache.DiskBytesMax != 0 && (folders.Exists(options.DataFolder) || createsCache));
         if (!holdsLease || !usesFolder || folders.LockProcess(Path.Combine(options.DataFolder, "processes"), Self) is not { } witness)
         {
             return this;

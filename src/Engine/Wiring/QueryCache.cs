@@ -1,6 +1,7 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Host;
 using MiniMilvus.Storage;
@@ -13,7 +14,7 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Opens a query node's cache. Processes that share a folder each lock the first free slot, so a restart reuses one.</summary>
-internal sealed class QueryCache(HostOptions options, Folders folders, OwnedResources owned, ILogger logger)
+internal sealed class QueryCache(HostOptions options, DeploymentPlan plan, Folders folders, OwnedResources owned, ILogger logger)
 {
     private const int SlotsMax = 64;
 
@@ -21,7 +22,7 @@ internal sealed class QueryCache(HostOptions options, Folders folders, OwnedReso
     public async Task<CachingObjectStore?> OpenAsync(
         IObjectStore bucket, IMetaStore meta, MemoryBudget memory, TimeProvider time, CancellationToken ct)
     {
-        if (options.StorageType != StorageType.Remote)
+        if (!plan.HasBucket)
         {
             return null;
         }
@@ -52,7 +53,7 @@ internal sealed class QueryCache(HostOptions options, Folders folders, OwnedReso
         }
 
         var isDefault = options.Cache.Folder.Length == 0;
-        if (isDefault && (options.MetaType == MetaType.Etcd || !options.Has(Roles.Coordinator)) && !folders.Exists(options.DataFolder))
+        if (isDefault && plan.HasMetadataService && !folders.Exists(options.DataFolder))
         {
             Log.NoCacheFolder(logger, options.DataFolder);
             return null;

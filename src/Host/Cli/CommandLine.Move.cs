@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Configuration;
-using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Maintenance.Commands;
 
 namespace MiniMilvus.Host.Cli;
 
@@ -34,7 +34,7 @@ internal static partial class CommandLine
                 "bucket" => MetaType.Bucket,
                 var other => throw MiniMilvusException.Invalid($"--to: expected folder, etcd or bucket, found '{other}'"),
             };
-            await MetadataStores.MoveAsync(new(load(parsed).Options, Console.Out), target, ct);
+            await MoveVerb.RunAsync(new(load(parsed).Options, Console.Out), target, ct);
             return 0;
         }, Unreachable));
         return move;

@@ -48,7 +48,7 @@ internal static class RunVerb
         {
             await loop.RunAsync(ports.Setup, ct);
         }
-        catch (MiniMilvusException e) when (options.Roles != Roles.All)
+        catch (MiniMilvusException e) when (!options.IsStandalone)
         {
             throw new MiniMilvusException(e.Kind, e.Reason, $"{Describe(options)} cannot start: {e.Message}", e);
         }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
 
 namespace MiniMilvus.Host.Cluster;
 
@@ -32,7 +33,7 @@ internal sealed class ClusterLayout(HostOptions options, IReadOnlyList<string> s
 
     private string Folder => Path.GetFullPath(options.DataFolder);
 
-    private bool HasBucket => S3 is not null || options.StorageType == StorageType.Remote;
+    private bool HasBucket => S3 is not null || DeploymentPlan.Of(options).HasBucket;
 
     private bool HasLogStores => options.Woodpecker.IsReplicated || !options.Given.Contains("options.Woodpecker.Storage");
 

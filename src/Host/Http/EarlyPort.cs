@@ -15,7 +15,7 @@ internal sealed class EarlyPort : IDisposable
     /// <summary>Only a standalone server listens early. Other processes may wait forever, and a standby's port must be closed.</summary>
     public EarlyPort(HostOptions options)
     {
-        if ((options.Roles & Roles.All) != Roles.All || options.Coordinator.EnableActiveStandby || options.GrpcPort == 0)
+        if (!options.IsStandalone || options.Coordinator.EnableActiveStandby || options.GrpcPort == 0)
         {
             return;
         }

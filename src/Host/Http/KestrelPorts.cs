@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging.Console;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Wiring;
@@ -47,16 +48,17 @@ internal sealed class KestrelPorts : IPorts, IAsyncDisposable
     public async Task<PreparedPorts> PrepareAsync(ServerSetup setup, CancellationToken ct)
     {
         var options = setup.Options;
+        var plan = DeploymentPlan.Of(options);
         _early = _owned.Add(new EarlyPort(options));
         _owned.Add(new WarmUp(options.Roles));
         _settings = _owned.Add(await WebSettings.ReadAsync(setup, ct));
         _waiting.State = "waiting";
-        if (setup.Restarts && (Outage.IsPossible(options) || options.Coordinator.EnableActiveStandby))
+        if (setup.Restarts && (Outage.IsPossible(plan) || options.Coordinator.EnableActiveStandby))
         {
             await _waiting.OpenAsync(ct);
         }
 
-        if (options.StorageType == StorageType.Remote)
+        if (plan.HasBucket)
         {
             _settings.Telemetry.StartCounting(); // The requests that open the stores count too.
         }

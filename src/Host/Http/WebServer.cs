@@ -225,7 +225,7 @@ internal sealed class WebServer : IAsyncDisposable
     private async Task ReplyAsync(HttpContext context, Readiness state)
     {
         var failed = _process.Runner.Failed;
-        if (failed.IsCompleted && !(_process.Restarts && Outage.Explains(Options, await failed)))
+        if (failed.IsCompleted && !(_process.Restarts && Outage.Explains(_process.Plan, await failed)))
         {
             state = new(false, "failed");
         }

@@ -2,11 +2,11 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
-using MiniMilvus.Storage.S3;
 using MiniMilvus.Transport;
 using MiniMilvus.Woodpecker;
 using Log = MiniMilvus.Engine.Log;
@@ -39,9 +39,10 @@ internal static class StandbyWarmUp
         try
         {
             await RehearseAsync(options, time, either.Token);
-            if (options.StorageType == StorageType.Remote)
+            if (DeploymentPlan.Of(options).HasBucket)
             {
-                using var bucket = await S3ObjectStore.OpenAsync(Stores.S3Of(options.Minio with { CreateBucket = false }), time, ct);
+                using var clients = new StoreClients(options, Platform.Real, ServerHooks.None);
+                var bucket = await clients.ConnectBucketAsync(mayCreate: false, ct);
                 await bucket.GetAsync(DeploymentMark.ObjectKey, ct);
             }
 

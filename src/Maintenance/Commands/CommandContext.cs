@@ -1,3 +1,4 @@
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.Transport;
@@ -17,10 +18,15 @@ internal sealed record CommandContext(HostOptions Options, TextWriter Output)
 
     public ProcessConnections Connect() => new(Connections.ToRoles(Options.RoleSecret, Tls, Time, Platform.OpenChannel), Time);
 
+    public StoreClients CreateClients() => new(Options, Platform, Hooks);
+
+    /// <param name="lost">Called if another process takes a store that this command owns.</param>
+    public StoreOpener OpenerOf(DeploymentPlan plan, StoreClients clients, OwnedResources resources, Action? lost = null) =>
+        new(Options, plan, clients, Platform, Hooks, resources, failed: _ => lost?.Invoke());
+
+    /// <summary>Opens the stores read-only.</summary>
     /// <param name="connections">Must outlive the result.</param>
     /// <param name="isDiagnosis">Whether to continue without metadata if it cannot be read.</param>
-    public Task<Deployment> OpenAsync(ProcessConnections connections, CancellationToken ct, bool isDiagnosis = false) =>
-        Deployment.OpenAsync(
-            DeploymentSettings.Of(Options), new(Platform.Folders.Exists, Platform.Folders.Open, Hooks.Bucket, Hooks.SharedMeta),
-            connections, isDiagnosis ? Output : null, Time, ct);
+    public Task<Deployment> OpenAsync(IProcessConnections connections, CancellationToken ct, bool isDiagnosis = false) =>
+        Deployment.OpenAsync(this, connections, isDiagnosis ? Output : null, ct);
 }

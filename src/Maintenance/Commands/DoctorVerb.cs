@@ -13,7 +13,7 @@ internal static class DoctorVerb
         var (options, output) = command;
         using var connections = command.Connect();
         InstructionSets.Choose(options.SimdType);
-        var check = new HealthCheck(DeploymentSettings.Of(options), connections, command.Time)
+        var check = new HealthCheck(options, connections, command.Time)
         {
             CheckCache = new CacheCheck(options, connections.Peers).RunAsync,
             AskForFaults = new FaultCheck(options, connections.Peers).RunAsync,

@@ -38,7 +38,7 @@ internal sealed record RepairPlanVerb(Func<RepairSource, Task<List<RepairStep>>>
         Takeover? takeover = null;
         if (IsAccepted(steps, given) && !RunsBesideServer)
         {
-            takeover = await MetadataStores.TakeOverAsync(command, owned, ending.Cancel, ct);
+            takeover = await MetadataStores.TakeOverAsync(command, deployment.Plan, owned, ending.Cancel, ct);
             if (AcceptsOldMetadata)
             {
                 await takeover.FenceLogsAsync(name: null, ending.Token); // This plan adopts log segments.
@@ -54,7 +54,7 @@ internal sealed record RepairPlanVerb(Func<RepairSource, Task<List<RepairStep>>>
 
         if (IsAccepted(steps, given))
         {
-            await (takeover?.ApplyAsync(steps, ending.Token) ?? MetadataStores.ChangeObjectsAsync(command, steps, ct));
+            await (takeover?.ApplyAsync(steps, ending.Token) ?? MetadataStores.ChangeObjectsAsync(command, deployment.Plan, steps, ct));
         }
 
         var needed = ConsentFor(steps);

@@ -27,12 +27,12 @@ internal static class RepairVerb
         Takeover? takeover = null;
         if (acceptsLoss)
         {
-            takeover = await MetadataStores.TakeOverAsync(command, owned, ending.Cancel, ct);
+            takeover = await MetadataStores.TakeOverAsync(command, deployment.Plan, owned, ending.Cancel, ct);
             await takeover.FenceLogsAsync(name, ending.Token);
         }
 
         var source = await deployment.ReadForRepairAsync(ct);
-        var disk = deployment.IsLocal ? command.Platform.Folders.Open(command.Options.DataFolder) : null;
+        var disk = deployment.Plan.HasBucket ? null : command.Platform.Folders.Open(command.Options.DataFolder);
         var repair = new LogRepair(deployment.Logs, _ => new(source.Metadata), disk) { Cuts = cuts };
         var (logs, entries) = (0, 0L);
         await foreach (var loss in repair.FindAsync(name, ending.Token))

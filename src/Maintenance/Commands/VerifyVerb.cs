@@ -1,7 +1,6 @@
 using System.Globalization;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Storage.Catalog;
@@ -18,7 +17,7 @@ internal static class VerifyVerb
 {
     public static async Task<int> RunAsync(CommandContext command, bool againstLog, CancellationToken ct)
     {
-        var (options, output) = command;
+        var output = command.Output;
         using var connections = command.Connect();
         using var deployment = await command.OpenAsync(connections, ct, isDiagnosis: true);
         var (run, damages) = (new Verification(deployment.Logs, deployment.Objects), 0L);
@@ -64,7 +63,7 @@ internal static class VerifyVerb
         }
 
         // A folder's own metadata lies beside its log: it is lost, not out of reach.
-        var isLost = deployment.IsLocal && options is { MetaType: MetaType.Embedded, CoordinatorAddress: "" } && run.Logs + run.Objects > 0;
+        var isLost = deployment.Plan.IsInOneFolder && run.Logs + run.Objects > 0;
         await SayAsync(deployment.Metadata.Damage ?? (isLost ? deployment.Metadata.Unreachable : null));
         if (damages == 0 && deployment.Metadata.Unreachable is null)
         {

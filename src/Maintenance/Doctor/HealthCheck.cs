@@ -1,7 +1,11 @@
 using System.Net.Sockets;
 using System.Text;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
+using MiniMilvus.Host;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
@@ -17,9 +21,10 @@ namespace MiniMilvus.Maintenance.Doctor;
 /// Looks at everything that the settings name, one after the other, each within a bound. It takes nothing and changes nothing; the one
 /// thing it writes are the scratch objects of the probe, which it removes.
 /// </summary>
-public sealed class HealthCheck(DeploymentOptions options, IProcessConnections connections, TimeProvider time)
+internal sealed class HealthCheck(HostOptions options, IProcessConnections connections, TimeProvider time)
 {
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(5);
+    private readonly DeploymentPlan _plan = DeploymentPlan.OfReader(options);
     private readonly List<HealthFinding> _findings = [];
     private bool _isUp;
     private StoreCapabilities? _probed;
@@ -48,12 +53,12 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
 
     private async Task LookAtBucketAsync(CancellationToken ct)
     {
-        if (options.Bucket is not { } bucket)
+        if (!_plan.HasBucket)
         {
             return;
         }
 
-        var settings = bucket with { CreatesBucket = false, RequestTimeout = AnswerTime };
+        var settings = StoreClients.S3Of(options.Minio) with { CreatesBucket = false, RequestTimeout = AnswerTime };
         using var store = await S3ObjectStore.OpenAsync(settings, time, ct);
         var began = time.GetTimestamp();
         await store.HeadAsync("doctor", ct);
@@ -74,12 +79,12 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
 
     private async Task LookAtEtcdAsync(CancellationToken ct)
     {
-        if (options.Etcd is not { } etcd)
+        if (!_plan.HasEtcd)
         {
             return;
         }
 
-        var settings = etcd with { RequestTimeout = AnswerTime };
+        var settings = options.Etcd with { RequestTimeout = AnswerTime };
         settings.Validate();
         var members = new List<EtcdMember>();
         foreach (var endpoint in settings.Endpoints)
@@ -92,14 +97,14 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
 
     private void LookAtFolder()
     {
-        var isLocal = options.Bucket is null;
-        if (!isLocal && options.Etcd is not null)
+        var isLocal = !_plan.HasBucket;
+        if (!isLocal && _plan.HasEtcd)
         {
             return;
         }
 
         var folder = Path.GetFullPath(options.DataFolder);
-        if (options.Etcd is null && Directory.Exists(Path.Combine(folder, "meta")))
+        if (!_plan.HasEtcd && Directory.Exists(Path.Combine(folder, "meta")))
         {
             var owner = FolderLock.FindOwner(Path.Combine(folder, "meta"));
             _isUp |= owner is not null;
@@ -118,13 +123,13 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
     {
         // 1. Read the metadata, on which all other steps depend.
         using var notes = new StringWriter();
-        using var deployment = await Deployment.OpenAsync(options, connections, notes, time, ct);
+        using var deployment = await new CommandContext(options, notes).OpenAsync(connections, ct, isDiagnosis: true);
         if (await ReadCurrentMetadataAsync(deployment, ct) is not { } known)
         {
             return;
         }
 
-        Add(ClockFindings.Of(known, options.TimestampWindow, time.GetUtcNow()));
+        Add(ClockFindings.Of(known, options.Coordinator.TimestampWindow, time.GetUtcNow()));
         LookAtFence(known);
 
         // 2. Find out whether the deployment is running. Only then are its nodes asked, because sessions outlive their coordinator.
@@ -144,7 +149,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
         // 4. Compare the logs with the catalog. Both must come from one revision: a channel may have moved since it was read.
         var logs = await deployment.Logs.InspectAllAsync(known, ct).ToListAsync(ct);
         var stores = await deployment.LogStores.ListAsync(ct);
-        _findings.AddRange(LogStoreFindings.Of(stores, logs, options.Woodpecker.IsReplicated ? options.Woodpecker.Replicas : 0));
+        _findings.AddRange(LogStoreFindings.Of(stores, logs, _plan.HasLogStores ? options.Woodpecker.Replicas : 0));
         LookAtAssignments(catalog, logs);
         _findings.AddRange(SubscriberFindings.Of(catalog, logs, time.GetUtcNow()));
         _findings.AddRange(ErasureFindings.Of(catalog, time.GetUtcNow()));
@@ -200,7 +205,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
     /// <summary>Sets <see cref="_isUp"/> if a coordinator runs. <see cref="LookAtFolder"/> has done so for metadata in a folder.</summary>
     private async Task LookAtCoordinatorAsync(MetadataView metadata, MetaRange known, CancellationToken ct)
     {
-        if (options.Etcd is not null)
+        if (_plan.HasEtcd)
         {
             LookAtLease(known);
             return;
@@ -212,9 +217,9 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             _isUp |= owner is not null;
             _findings.Add(OwnerFindings.OfBucket(owner));
         }
-        else if (options.Bucket is not null && options.CoordinatorAddress.Length == 0)
+        else if (_plan.HasBucket && options.CoordinatorAddress.Length == 0)
         {
-            var needsEtcd = _probed is { NeedsLock: true } || options.Woodpecker.IsReplicated;
+            var needsEtcd = _probed is { NeedsLock: true } || _plan.HasLogStores;
             _findings.Add(StoreFindings.OfLocalMetadata(metadata.Place, needsEtcd ? "etcd" : "bucket"));
         }
 
@@ -233,7 +238,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             _findings.AddRange(await CheckLinks(catalog, ct));
         }
 
-        if (options.Bucket is not null && CheckCache is not null)
+        if (_plan.HasBucket && CheckCache is not null)
         {
             foreach (var node in catalog.Sessions.Values.Where(s => s.Role == NodeSession.QueryNode).OrderBy(s => s.NodeId))
             {
@@ -272,13 +277,14 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             return;
         }
 
-        if (options.Bucket is not null)
+        if (_plan.HasBucket)
         {
             Add(CompactionFindings.Of(log, options.Woodpecker));
         }
 
         Add(GcFindings.Of(log, options.Woodpecker, _isUp, time.GetUtcNow()));
-        _findings.Add(TruncationFindings.Of(log, catalog, known, _isUp, options.Backlog));
+        var backlog = Watermarks.Of(options.StreamingNode.BacklogBytesMax, options.StreamingNode.BacklogSlowFrom);
+        _findings.Add(TruncationFindings.Of(log, catalog, known, _isUp, backlog));
     }
 
     private HealthFinding Describe(FaultReport fault)
@@ -300,7 +306,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             : null;
         var isAlive = owner is not null && ProcessMark.IsAlive(owner);
         _isUp |= isAlive;
-        _findings.Add(OwnerFindings.OfLease(owner, isAlive, options.SessionTimeToLive));
+        _findings.Add(OwnerFindings.OfLease(owner, isAlive, options.Etcd.SessionTimeToLive));
     }
 
     private async Task LookAtNodesAsync(CatalogSnapshot catalog, CancellationToken ct)

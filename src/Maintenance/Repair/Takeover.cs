@@ -1,13 +1,13 @@
 using System.Buffers.Binary;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
-using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.Quorum;
 
@@ -22,21 +22,19 @@ namespace MiniMilvus.Maintenance.Repair;
 
 /// <summary>Makes the nodes that outlive a repair or a move harmless. No row changes, so it can be interrupted and repeated.</summary>
 /// <param name="meta">Owned by this process.</param>
-internal sealed class Takeover(IMetaStore meta, StoreOpener stores, CommandContext command, OwnedResources resources)
+internal sealed class Takeover(IMetaStore meta, ObjectStorage objects, StoreOpener opener, CommandContext command, OwnedResources resources)
 {
     private const long LogMemoryBytes = 1L << 30;
 
-    public async Task ApplyAsync(List<RepairStep> steps, CancellationToken ct) =>
-        await RepairStep.ApplyAsync(steps, meta, await stores.ConnectAsync(mayCreate: false, ct), ct);
+    public Task ApplyAsync(List<RepairStep> steps, CancellationToken ct) => RepairStep.ApplyAsync(steps, meta, objects.Store, ct);
 
     /// <param name="name">Null fences all logs.</param>
     public async Task FenceLogsAsync(string? name, CancellationToken ct)
     {
         var connections = resources.Add(command.Connect());
         var logStores = new StoreDirectory(meta.RangeAsync, connections.ConnectLogStore, command.Time);
-        var objects = await stores.ConnectAsync(mayCreate: false, ct);
-        var engine = (WoodpeckerEngine)await stores.OpenLogAsync(
-            meta, objects, logStores, new MemoryBudget(LogMemoryBytes), NullLogger.Instance, ct);
+        var engine = await opener.OpenLogAsync(
+            meta, objects, logStores, isWriter: true, new MemoryBudget(LogMemoryBytes), NoStations.Instance, NullLogger.Instance, ct);
         var known = await meta.RangeAsync("", ct);
         engine.ObserveConsumers(log => LogConsumers.ConsumedOf(known, log));
         foreach (var log in (await engine.ListAsync(ct)).Where(log => name is null || log == name))

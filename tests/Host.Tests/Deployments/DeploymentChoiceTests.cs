@@ -1,5 +1,6 @@
 using System.Text;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Maintenance.Repair;
@@ -100,7 +101,7 @@ public sealed class DeploymentChoiceTests
         using var stored = new StoredDeployment();
         await stored.OpenAsync(stored.OptionsFor(storage) with { Roles = roles }, (process, _) =>
         {
-            Assert.Equal(expected, process.IsAlone ? "alone" : "in a cluster");
+            Assert.Equal(expected, process.Plan.IsStandalone ? "alone" : "in a cluster");
             return Task.CompletedTask;
         });
     }
@@ -201,7 +202,9 @@ public sealed class DeploymentChoiceTests
     {
         await using (var owned = new OwnedResources())
         {
-            var takeover = await MetadataStores.TakeOverAsync(stored.CommandFor(options, TextWriter.Null), owned, () => { }, default);
+            var command = stored.CommandFor(options, TextWriter.Null);
+            var plan = await DeploymentPlan.OfReader(options).ResolveAsync(owned.Add(command.CreateClients()), default);
+            var takeover = await MetadataStores.TakeOverAsync(command, plan, owned, () => { }, default);
             await takeover.ApplyAsync([new RepairStep(Consent.Change, "") { Records = [s_witness] }], default);
         }
 

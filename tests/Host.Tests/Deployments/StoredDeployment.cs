@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Maintenance.Commands;
-using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
@@ -41,7 +41,7 @@ internal sealed class StoredDeployment : IDisposable
     public async Task OpenAsync(HostOptions options, Func<ProcessContext, Stores, Task> use)
     {
         var setup = new ServerSetup(options, Platform.Real, NullLoggerFactory.Instance, MemoryPlan.OfLibrary) { Hooks = Hooks };
-        var process = new ProcessContext(setup, new NoPorts(), new PreparedPorts());
+        var process = await ProcessContext.ResolveAsync(setup, new NoPorts(), new PreparedPorts(), default);
         try
         {
             await use(process, await Stores.OpenAsync(process, default));
@@ -55,7 +55,7 @@ internal sealed class StoredDeployment : IDisposable
     public async Task<string> MoveAsync(HostOptions options, MetaType to)
     {
         using var output = new StringWriter();
-        await MetadataStores.MoveAsync(CommandFor(options, output), to, default);
+        await MoveVerb.RunAsync(CommandFor(options, output), to, default);
         return output.ToString();
     }
 

@@ -1,6 +1,6 @@
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Engine.Wiring;
-using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Meta;
 using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 
@@ -59,9 +59,9 @@ public sealed class SubscriptionGapTests : IAsyncLifetime
 
         await _server.Server.DisposeAsync();
         var (options, hooks) = (TestHost.In(_server.Folder), new ServerHooks { SharedMeta = new MemoryMetaStore(TimeProvider.System) });
-        await MetadataStores.MoveAsync(new(options, TextWriter.Null) { Hooks = hooks }, MetaType.Etcd, default);
+        await MoveVerb.RunAsync(new(options, TextWriter.Null) { Hooks = hooks }, MetaType.Etcd, default);
         Directory.Delete(Path.Combine(_server.Folder, "meta"), recursive: true);
-        await MetadataStores.MoveAsync(
+        await MoveVerb.RunAsync(
             new(options with { MetaType = MetaType.Etcd }, TextWriter.Null) { Hooks = hooks }, MetaType.Embedded, default);
         await _server.RestartAsync();
 

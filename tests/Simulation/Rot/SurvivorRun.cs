@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
-using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Simulation.World;
 
 namespace MiniMilvus.Simulation.Rot;
@@ -170,7 +170,7 @@ internal sealed class SurvivorRun(SimWorld world, RowHistory history, Random ran
         mover.Options = mover.Options with { Minio = mover.Options.Minio with { BucketName = "target" } };
         try
         {
-            await mover.RunAsync(command => MetadataStores.MoveAsync(command, target, default));
+            await mover.RunAsync(command => MoveVerb.RunAsync(command, target, default));
         }
         catch (MiniMilvusException e)
         {

@@ -1,7 +1,7 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
-using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.Scheduling;
@@ -158,7 +158,7 @@ internal sealed class MoveRun(SimWorld world, Random random) : IFaultPlan
         _operator.Options = Configure(world.Options.For(Roles.All, world.Seed, ""));
         try
         {
-            await _operator.RunAsync(command => MetadataStores.MoveAsync(command, target, default));
+            await _operator.RunAsync(command => MoveVerb.RunAsync(command, target, default));
             return true;
         }
         catch (Exception e)

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using MiniMilvus.Coordinator.Sessions;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Engine.Wiring;
@@ -140,7 +141,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            if (_failedWhileServing is { } failure && !Outage.Explains(setup.Options, failure))
+            if (_failedWhileServing is { } failure && !Outage.Explains(DeploymentPlan.Of(setup.Options), failure))
             {
                 world.Exited(this, failure); // A role must not fail during the handover either.
             }

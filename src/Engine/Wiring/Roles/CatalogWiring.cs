@@ -28,7 +28,7 @@ internal static class CatalogWiring
         }
 
         // With etcd, a marker keeps Eventually reads going while the ownership cannot be renewed.
-        if (lessor is not null && process.IsAlone && !options.Coordinator.EnableActiveStandby && options.MetaType != MetaType.Etcd)
+        if (lessor is not null && process.Plan.IsStandalone && !options.Coordinator.EnableActiveStandby && !process.Plan.HasEtcd)
         {
             catalog.Lease = new CatalogLease(catalog, lessor, hasMarker: null, node.Time) { Ownership = node.Stores.Ownership };
         }

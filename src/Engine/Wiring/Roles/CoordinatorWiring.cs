@@ -32,7 +32,7 @@ internal sealed record CoordinatorWiring(ICoordinator Client, IChannelAssigner A
         }
 
         await Timelines.BeginAsync(meta, node.Id & long.MaxValue, ct);
-        var channels = await ChannelCount.ResolveAsync(meta, options.Coordinator, isCluster: !process.IsAlone, ct);
+        var channels = await ChannelCount.ResolveAsync(meta, options.Coordinator, isCluster: !process.Plan.IsStandalone, ct);
         var role = new CoordinatorRole(
             meta: meta,
             objects: node.Data.Objects,
@@ -70,7 +70,7 @@ internal sealed record CoordinatorWiring(ICoordinator Client, IChannelAssigner A
         runner.Start("cluster version", version.RunAsync);
         var balancer = new ReplicaBalancer(meta, node.Catalog, node.Time, process.Logs.CreateLogger<ReplicaBalancer>());
         runner.Start("replica balancer", balancer.RunAsync);
-        if (node.Options.StorageType == StorageType.Local || node.Options.Scrub.Remote)
+        if (!process.Plan.HasBucket || node.Options.Scrub.Remote)
         {
             var reports = new DamageReports(node.Catalog, Client);
             var scrub = new Scrub(() => BeginScrub(node), reports.ReportAsync, node.Options.Scrub, node.Time, process.Logger);
@@ -81,7 +81,7 @@ internal sealed record CoordinatorWiring(ICoordinator Client, IChannelAssigner A
     private static Verification BeginScrub(Node node)
     {
         var (options, folders) = (node.Options, node.Process.Platform.Folders);
-        var folder = options.StorageType == StorageType.Remote ? null : new ReadOnlyDisk(folders.Open(options.DataFolder));
+        var folder = node.Process.Plan.HasBucket ? null : new ReadOnlyDisk(folders.Open(options.DataFolder));
         var objects = folder is null ? node.Files : LocalObjectStore.View(folder, "objects");
         return new(
             new LogInspector(folder, objects, node.Data.LogStores, MetadataAsync, options.Woodpecker, node.Time, LogConsumers.ConsumedOf),

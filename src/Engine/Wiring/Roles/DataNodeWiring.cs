@@ -27,7 +27,7 @@ internal static class DataNodeWiring
             flushing: process.CreatePool("flush", 1),
             compute: process.CreatePool("data", Environment.ProcessorCount, BackgroundThread.Files, queryNode?.Searching),
             seals: new LogSealRequester(node.Appender),
-            graphs: process.IsAlone ? GraphsAt(node.SessionAddress) : new ReplicaGraphs(node.Catalog, GraphsAt, node.Time),
+            graphs: process.Plan.IsStandalone ? GraphsAt(node.SessionAddress) : new ReplicaGraphs(node.Catalog, GraphsAt, node.Time),
             memory: process.Memory,
             time: node.Time,
             stations: process.Stations,
@@ -36,7 +36,7 @@ internal static class DataNodeWiring
             {
                 Address = node.SessionAddress,
                 PChannels = [.. coordinator.Role?.PChannels ?? []], // A remote coordinator's settings are not known.
-                WritesColdIndexes = options.StorageType == StorageType.Remote,
+                WritesColdIndexes = process.Plan.HasBucket,
                 Compaction = options.DataCoord,
                 Retention = options.Common,
             })
@@ -55,7 +55,7 @@ internal static class DataNodeWiring
         {
             var (view, served) = (node.Catalog.Current, new HashSet<SegmentId>());
             var addresses = collection.Channels.SelectMany(c => view.ReplicasOf(c)).Select(r => view.Sessions[r.NodeId].Address).Distinct();
-            foreach (var address in process.IsAlone ? [node.SessionAddress] : addresses)
+            foreach (var address in process.Plan.IsStandalone ? [node.SessionAddress] : addresses)
             {
                 using var timeout = new CancellationTokenSource(LinkMonitor.ProbeTimeout, node.Time);
                 using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);

@@ -1,4 +1,5 @@
 using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Host;
 using MiniMilvus.Woodpecker.LogStore;
@@ -12,7 +13,7 @@ internal static class HealthWiring
     public static void Start(ProcessContext process, Stores stores, CoordinatorWiring? coordinator, string address, long id)
     {
         var (options, view, runner, leader) = (process.Options, process.View, process.Runner, coordinator?.Role);
-        if (process.IsAlone && stores.Bucket is null && stores.Ownership is not OwnerLease && !options.Woodpecker.IsReplicated)
+        if (process.Plan is { IsStandalone: true, IsInOneFolder: true, HasLogStores: false })
         {
             return; // A server on a local folder has no links.
         }
@@ -22,13 +23,14 @@ internal static class HealthWiring
             runner.Start("log store watch", (view.LogStores = new StoreWatch(stores.Meta, process.Time, _ => { })).RunAsync);
         }
 
+        var sessionAddress = process.Plan.IsStandalone ? "" : address;
         view.Health = new ProcessHealth(options, id, address, stores.Catalog, process.Time, process.Logger)
         {
             Bucket = stores.Bucket,
             Etcd = stores.Etcd,
             LogStores = () => options.Woodpecker.IsReplicated ? view.LogStores?.Current ?? [] : [],
             Nodes = () => coordinator?.Remote?.Nodes
-                ?? stores.Catalog.Current.Sessions.Values.Where(s => s.Address == (process.IsAlone ? "" : address)).Select(s => s.NodeId),
+                ?? stores.Catalog.Current.Sessions.Values.Where(s => s.Address == sessionAddress).Select(s => s.NodeId),
             Ping = process.Pings.PingAsync,
             Send = async (report, ct) =>
                 leader is null ? await LinkWire.SendAsync(process.ToCoordinator, report, ct) : view.Receive(report),
@@ -37,7 +39,8 @@ internal static class HealthWiring
         runner.Start("link monitor", view.Health.RunAsync);
 
         // Only a process that restarts its roles can resign.
-        if (process.Standby.Candidate is { } candidate && leader is not null && stores.Ownership is OwnerLease lease && !process.IsAlone)
+        if (process.Standby.Candidate is { } candidate && leader is not null && stores.Ownership is OwnerLease lease
+            && !process.Plan.IsStandalone)
         {
             runner.Start("succession", ct => candidate.Succession.LeadAsync(stores.Meta, lease.Id, () => leader.Health.Missing, ct));
         }

@@ -29,7 +29,7 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             Catalog: node.Catalog,
             Access: access,
             Streaming: node.Appender,
-            QueryNodes: process.IsAlone
+            QueryNodes: process.Plan.IsStandalone
                 ? new SingleQueryNode(QueryNodeAt(node.SessionAddress))
                 : new ReplicaRouter(node.Catalog, QueryNodeAt, node.Time),
             Files: node.Files,
@@ -42,7 +42,7 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             LogEntryBytesMax = node.Options.Woodpecker.EntryBytesMax,
             ReadDeploymentId = token => DeploymentMark.FindIdAsync(meta, token),
             Imports = new ImportPlace(
-                process.Hooks.Imports(await OpenImportsAsync(node, ct)), process.CreatePool("import", 1), process.IsAlone)
+                process.Hooks.Imports(await OpenImportsAsync(node, ct)), process.CreatePool("import", 1), process.Plan.IsStandalone)
             {
                 Memory = process.Memory,
             },
@@ -75,7 +75,7 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
     private static async Task<IImportFiles> OpenImportsAsync(Node node, CancellationToken ct)
     {
         var options = node.Options;
-        if (options.StorageType == StorageType.Remote)
+        if (node.Process.Plan.HasBucket)
         {
             return new BucketImports(node.Files, options.Minio.BucketName) { RootPath = options.Minio.RootPath };
         }

@@ -17,7 +17,8 @@ internal sealed record QueryNodeWiring(QueryNodeRole Role, IComputePool Searchin
         var searching = process.CreatePool("query", Environment.ProcessorCount + 1);
         var building = process.CreatePool("graph", options.QueryNode.GraphWorkers, BackgroundThread.Graphs, searching);
         var files = process.Hooks.SegmentFiles(Roles.QueryNode, node.Files);
-        var cache = await new QueryCache(options, process.Platform.Folders, process.Owned, process.Logs.CreateLogger("MiniMilvus.Cache"))
+        var cacheLogger = process.Logs.CreateLogger("MiniMilvus.Cache");
+        var cache = await new QueryCache(options, process.Plan, process.Platform.Folders, process.Owned, cacheLogger)
             .OpenAsync(files, node.Stores.Meta, process.Memory, node.Time, ct);
         process.View.Cache = cache;
         cache?.FindObsolete =

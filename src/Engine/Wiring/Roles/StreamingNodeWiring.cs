@@ -24,7 +24,7 @@ internal static class StreamingNodeWiring
             logger: process.Logs.CreateLogger<StreamingNodeRole>())
         {
             Objects = node.Data.Objects,
-            KeepsLastMessage = node.Options.StorageType == StorageType.Remote && !node.Options.Woodpecker.IsReplicated,
+            KeepsLastMessage = node.Process.Plan is { HasBucket: true, HasLogStores: false },
         };
         node.Owners.Local = process.Hooks.Owner(role.Handler);
         process.Runner.Start("streaming node", role.RunAsync);
