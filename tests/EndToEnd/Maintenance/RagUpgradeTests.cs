@@ -41,8 +41,8 @@ public sealed class RagUpgradeTests(ReleaseBuilds releases) : IAsyncLifetime
             File.Copy(file, Document(Path.GetFileName(file)));
         }
 
-        // Earlier releases read 105, which is corrected only if unchanged files are read again.
-        File.WriteAllText(Document("culture.html"), "<p>The culture holds 10<sup>5</sup> cells.</p>");
+        // The previous release left out the tab, which is corrected only if unchanged files are read again.
+        File.WriteAllText(Document("tabs.html"), "<style>.tab{display:none}</style><p>Prices</p><p class=tab>A day costs 4 euros.</p>");
         File.WriteAllText(Document("gate.md"), "The gate closes at six.");
         return _endpoint.StartAsync();
     }
@@ -54,15 +54,31 @@ public sealed class RagUpgradeTests(ReleaseBuilds releases) : IAsyncLifetime
         _folder.Dispose();
     }
 
-    [ConditionalFact<ReleaseBuilds>]
-    public Task Store_of_16a4a0ea_keeps_its_passages_and_vectors_and_then_rejects_that_release() => UpgradeAsync("16a4a0ea");
-
-    [LongFact("git", "tar")]
-    public Task Store_of_e5a4b98e_keeps_its_passages_and_vectors_and_then_rejects_that_release() => UpgradeAsync("e5a4b98e");
-
-    private async Task UpgradeAsync(string release)
+    /// <summary>Both releases read 105, which is corrected only if unchanged files are read again.</summary>
+    [Theory, InlineData("e5a4b98e"), InlineData("16a4a0ea")]
+    public async Task Archived_store_keeps_its_uploads_sentences_and_vectors(string release)
     {
-        var previous = await releases.RagSampleAsync(release);
+        await ReleaseArchives.ExtractAsync($"rag-{release}", _folder.Path);
+
+        await using var sample = await StartAsync(s_current, "store");
+
+        var passages = await ReadPassagesAsync();
+        string[] expected = ["<p>The culture holds 10<sup>5</sup> cells.</p>", Upload, Note];
+        Assert.Equal(expected, passages.Select(passage => passage.Text).Order(StringComparer.Ordinal));
+        Assert.All(passages, passage => Assert.True(passage.HasVector));
+        var embedded = TakeEmbeddedTexts();
+        Assert.Contains(embedded, text => text.Contains("10⁵ cells", StringComparison.Ordinal));
+        Assert.DoesNotContain(embedded, text => text.Contains(Upload, StringComparison.Ordinal));
+        Assert.Equal(Note, await AskAsync("Where does the spare key hang?"));
+        Assert.Equal(Upload, await AskAsync("Where is the boat moored?"));
+        await sample.Process.StandardInput.WriteLineAsync();
+        Assert.Equal(0, await sample.WaitForExitAsync(s_limit));
+    }
+
+    [ConditionalFact<ReleaseBuilds>]
+    public async Task Store_of_69bf1e6b_keeps_its_passages_and_vectors_and_then_rejects_that_release()
+    {
+        var previous = await releases.RagSampleAsync(ReleaseBuilds.Previous);
         await FillAndKillAsync(previous, "upgraded");
         var embedded = TakeEmbeddedTexts();
         File.Delete(Document("band chat.txt"));
@@ -70,7 +86,7 @@ public sealed class RagUpgradeTests(ReleaseBuilds releases) : IAsyncLifetime
         var expected = await FillAndKillAsync(s_current, "new");
         var changed = TakeEmbeddedTexts().Except(embedded).ToList();
         Assert.Contains(changed, text => text.Contains(Edit, StringComparison.Ordinal));
-        Assert.Contains(changed, text => text.Contains("10⁵ cells", StringComparison.Ordinal));
+        Assert.Contains(changed, text => text.Contains("costs 4 euros", StringComparison.Ordinal));
 
         await using (var sample = await StartAsync(s_current, "upgraded"))
         {

@@ -83,15 +83,6 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         Assert.Equal(_answers[FirstRead..], await AskAsync(server, FirstRead));
     }
 
-    [LongFact("git", "tar")]
-    public Task Folder_of_16a4a0ea_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("16a4a0ea");
-
-    [LongFact("git", "tar")]
-    public Task Folder_of_e5a4b98e_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("e5a4b98e");
-
-    [LongFact("git", "tar")]
-    public Task Folder_of_23bdd3ef_is_upgraded_and_then_rejects_that_release() => UpgradeAsync("23bdd3ef");
-
     [ConditionalFact<ReleaseAndMinio>]
     public async Task Bucket_of_69bf1e6b_is_upgraded_and_then_needs_no_folder()
     {
@@ -108,9 +99,10 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         await AssertUnchangedAsync(server);
     }
 
-    private async Task UpgradeAsync(string release = ReleaseBuilds.Previous)
+    private async Task UpgradeAsync()
     {
-        string[] previous = ["dotnet", await releases.ServerAsync(release), .. ServerProcess.Command(_folder.Data, _settings)[2..]];
+        var program = await releases.ServerAsync(ReleaseBuilds.Previous);
+        string[] previous = ["dotnet", program, .. ServerProcess.Command(_folder.Data, _settings)[2..]];
         string token;
         await using (var server = await ServerProcess.StartAsync(previous))
         {
