@@ -55,7 +55,6 @@ internal static class IndexBenchmark
         [
             ("codes", IndexSearcher.OfGraph(graph, data).WarmUp()),
             ("whole vectors", IndexSearcher.OfGraph(SealedGraph.Open(whole.Seal(), source), data).WarmUp()),
-            ("int8 HNSW", IndexSearcher.OfGraph(SealedGraph.Open(whole.Seal(quantize: true), source), data).WarmUp()),
         ];
         foreach (var recall in (double[])[0.95, 0.99])
         {

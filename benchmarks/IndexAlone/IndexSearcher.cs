@@ -20,7 +20,7 @@ internal sealed class IndexSearcher(VectorIndex index, IndexData data, Func<int,
     public double DistancesPerQuery { get; private set; }
 
     public static IndexSearcher OfGraph(VectorIndex graph, IndexData data) =>
-        new(graph, data, ef => new IndexSearch(IndexData.TopK, ef) { Path = SearchPath.Walk, Options = new() { RefineK = 3 } });
+        new(graph, data, ef => new IndexSearch(IndexData.TopK, ef) { Path = SearchPath.Walk });
 
     /// <summary>The least effort with which the recall is reached.</summary>
     public static int Least(Func<int, (double Seconds, double Recall)> search, double recall, int low = IndexData.TopK, int most = 2_000)

@@ -40,6 +40,10 @@ internal static partial class Log
         "{Channel}: an index of segment {Segment} is unusable; using exact search until it is rebuilt: {Problem}")]
     public static partial void IndexRefused(ILogger logger, VChannel channel, SegmentId segment, string problem);
 
+    [LoggerMessage(6045, LogLevel.Information,
+        "{Channel}: an index of segment {Segment} has a format of release 0.4.0 or earlier; using exact search until it is rebuilt")]
+    public static partial void IndexObsolete(ILogger logger, VChannel channel, SegmentId segment);
+
     [LoggerMessage(6009, LogLevel.Information, "{Channel}: shard released")]
     public static partial void ShardStopped(ILogger logger, VChannel channel);
 

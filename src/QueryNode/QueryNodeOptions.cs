@@ -67,9 +67,6 @@ public sealed record QueryNodeOptions
     /// <summary>The default ef (candidate list size) of a graph search.</summary>
     public int EfDefault { get; init; } = 64;
 
-    /// <summary>By default, an int8-quantized index reranks this multiple of k candidates at full precision.</summary>
-    public float RefineKDefault { get; init; } = 3;
-
     /// <summary>Whether the server measures its recall by repeating sampled queries exactly, within 1% of a core.</summary>
     public bool MeasuresRecall { get; init; } = true;
 

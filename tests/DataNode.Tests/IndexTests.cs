@@ -328,8 +328,8 @@ public sealed class IndexTests
     [InlineData("HNSW", """{"M": 8, "efConstruction": "64"}""", "graph 8 64")]
     [InlineData("HNSW", """{"efConstruction": 99999}""", "graph 16 32768")]
     [InlineData("HNSW", """{"M": 2048}""", "graph 256 200")]
-    [InlineData("HNSW_SQ", """{"M": 4}""", "int8 4 200")]
-    [InlineData("HNSW_SQ", """{"sq_type": "SQ8"}""", "int8 16 200")]
+    [InlineData("HNSW_SQ", """{"M": 4}""", "graph 4 200")]
+    [InlineData("HNSW_SQ", """{"sq_type": "SQ8"}""", "graph 16 200")]
     [InlineData("HNSW_SQ", """{"sq_type": "FP16"}""", "graph 16 200")]
     [InlineData("IVF_FLAT", """{"nlist": 1024}""", "lists 1024")]
     [InlineData("IVF_SQ8", "", "lists 128")]
@@ -344,7 +344,6 @@ public sealed class IndexTests
         Assert.Equal(expected, IndexFormat.Of(field, index) switch
         {
             var format when format == IndexFormat.Graph => $"graph {graph.M} {graph.EfConstruction}",
-            var format when format == IndexFormat.Int8Graph => $"int8 {graph.M} {graph.EfConstruction}",
             var format when format == IndexFormat.Lists => $"lists {IvfOptions.Of(kind).Lists}",
             _ => "",
         });

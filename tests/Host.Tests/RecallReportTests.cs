@@ -54,7 +54,7 @@ public sealed class RecallReportTests : IDisposable
     [Theory]
     [InlineData("IVF_FLAT", 2, "raise nprobe")]
     [InlineData("HNSW", 2, "raise ef in")]
-    [InlineData("HNSW_SQ", 2, "raise ef and refine_k")]
+    [InlineData("HNSW_SQ", 2, "raise ef in")]
     [InlineData("HNSW", 1, null)]
     public async Task Nodes_are_weighted_by_their_samples_and_low_recall_gets_advice(string indexType, int samples, string? advice)
     {

@@ -37,7 +37,7 @@ public sealed class HnswFormatTests
     {
         HnswGraph graph = Build(Small);
         byte[] bytes = Bytes(graph);
-        HnswGraph read = HnswGraph.Read(bytes, graph.Source);
+        HnswGraph read = HnswGraph.ReadBegun(bytes, graph.Source);
         Assert.Equal(bytes, Bytes(read));
         Assert.Equal((graph.Count, Small.M, Small.Seed), (read.Count, read.Options.M, read.Options.Seed));
         for (int q = 0; q < 50; q++) Assert.Equal(Search(graph, q), Search(read, q));
@@ -63,8 +63,7 @@ public sealed class HnswFormatTests
         }
 
         Assert.InRange(Data.Recall(found, truth), 0.97, 1);
-        if (begun < Rows) Assert.Throws<InvalidDataException>(() => HnswGraph.Read(bytes, all));
-        else Assert.Equal(bytes, Bytes(read));
+        if (begun == Rows) Assert.Equal(bytes, Bytes(read));
         Assert.Throws<InvalidDataException>(
             () => HnswGraph.ReadBegun(Bytes(Build(Small)), Data.Flat(MetricType.L2, Dimension, Values[Dimension..])));
     }
@@ -74,7 +73,7 @@ public sealed class HnswFormatTests
     {
         ContiguousVectors none = Data.Flat(MetricType.IP, 3, []);
         byte[] bytes = Bytes(HnswGraph.Build(none, new HnswOptions(), CancellationToken.None));
-        Assert.Equal(0, HnswGraph.Read(bytes, none).Count);
+        Assert.Equal(0, HnswGraph.ReadBegun(bytes, none).Count);
     }
 
     [Fact]
@@ -92,18 +91,19 @@ public sealed class HnswFormatTests
         HnswGraph graph = Build(Small);
         byte[] bytes = Bytes(graph);
         for (int length = 0; length < bytes.Length; length += length < 1000 ? 1 : 37)
-            Assert.Throws<InvalidDataException>(() => HnswGraph.Read(bytes.AsSpan(0, length), graph.Source));
-        Assert.Throws<InvalidDataException>(() => HnswGraph.Read([.. bytes, 0], graph.Source));
+            Assert.Throws<InvalidDataException>(() => HnswGraph.ReadBegun(bytes.AsSpan(0, length), graph.Source));
+        Assert.Throws<InvalidDataException>(() => HnswGraph.ReadBegun([.. bytes, 0], graph.Source));
     }
 
     [Fact]
     public void A_graph_of_other_rows_is_refused_and_the_message_says_why()
     {
         byte[] bytes = Bytes(Build(Small));
-        var e = Assert.Throws<InvalidDataException>(() => HnswGraph.Read(bytes, Data.Flat(MetricType.L2, Dimension, Values[Dimension..])));
-        Assert.Equal("HNSW graph: rows: expected 399, found 400", e.Message);
-        Assert.Throws<InvalidDataException>(() => HnswGraph.Read(bytes, Data.Flat(MetricType.IP, Dimension, Values)));
-        Assert.Throws<InvalidDataException>(() => HnswGraph.Read(bytes, Data.Flat(MetricType.L2, Dimension * 2, Values)));
+        var e = Assert.Throws<InvalidDataException>(
+            () => HnswGraph.ReadBegun(bytes, Data.Flat(MetricType.L2, Dimension, Values[Dimension..])));
+        Assert.Equal("HNSW graph: rows: expected 0..399, found 400", e.Message);
+        Assert.Throws<InvalidDataException>(() => HnswGraph.ReadBegun(bytes, Data.Flat(MetricType.IP, Dimension, Values)));
+        Assert.Throws<InvalidDataException>(() => HnswGraph.ReadBegun(bytes, Data.Flat(MetricType.L2, Dimension * 2, Values)));
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class HnswFormatTests
                     (byte)random.Next(256);
             try
             {
-                Assert.Equal(10, Search(HnswGraph.Read(damaged, graph.Source), round).Length);
+                Assert.Equal(10, Search(HnswGraph.ReadBegun(damaged, graph.Source), round).Length);
             }
             catch (InvalidDataException)
             {
@@ -142,7 +142,7 @@ public sealed class HnswFormatTests
         {
             var bytes = new byte[random.Next(2000)];
             random.NextBytes(bytes);
-            Assert.Throws<InvalidDataException>(() => HnswGraph.Read(bytes, source));
+            Assert.Throws<InvalidDataException>(() => HnswGraph.ReadBegun(bytes, source));
         }
     }
 

@@ -28,7 +28,6 @@ public sealed class IndexFileRowsTests
     /// <summary>A row is on one level more with a chance of 1 in M.</summary>
     private static long FloatsOf(int dimension, int m, int rows) => new GraphLayout
     {
-        Encoding = NodeEncoding.Float32,
         Metric = MetricType.Cosine,
         Dimension = dimension,
         Rows = rows,
@@ -37,7 +36,6 @@ public sealed class IndexFileRowsTests
         Levels = 5,
         Seed = 1,
         Entry = 0,
-        Scale = 0,
         HasDuplicates = true,
         UpperBytes = 4L * (3 + m) * rows / (m - 1),
     }.TotalBytes;

@@ -1,4 +1,3 @@
-using System.Buffers;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Rows;
@@ -31,7 +30,6 @@ public sealed class IndexFormatTests
         using OpenedIndex opened = await BuildAndOpenAsync(s_dense, type);
         SearchStats usual = default;
         Assert.InRange(Data.Recall(opened.Dense!, s_queries, s_search, ref usual), 0.8, 1);
-        Assert.True(opened.IsInPlace);
 
         TuningOptions effective = TuningOptions.None;
         foreach (TuningOptions option in Enum.GetValues<TuningOptions>())
@@ -76,22 +74,14 @@ public sealed class IndexFormatTests
             Vectors = Data.Flat(MetricType.L2, field.Dim, values),
         };
 
-        Assert.False(SealedGraph.IsSealedGraph((await IndexFormat.Graph.BuildAsync(build, default)).Content.Span));
+        Assert.False((await IndexFormat.Graph.BuildAsync(build, default)).Content.Span.StartsWith(GraphLayout.Magic));
         build = build with { HasOlderReaders = true };
-        Assert.True(SealedGraph.IsSealedGraph((await IndexFormat.Graph.BuildAsync(build, default)).Content.Span));
+        Assert.True((await IndexFormat.Graph.BuildAsync(build, default)).Content.Span.StartsWith(GraphLayout.Magic));
     }
 
-    [Fact]
-    public void Every_dense_format_opens_the_oldest_graph_as_a_copy()
-    {
-        var content = new ArrayBufferWriter<byte>();
-        HnswGraph.Build(s_vectors, new HnswOptions(), default).WriteTo(content);
-        Assert.All([IndexFormat.Graph, IndexFormat.Int8Graph, IndexFormat.Lists], format =>
-        {
-            using OpenedIndex opened = format.Open(content.WrittenMemory, Rows, s_vectors);
-            Assert.Equal((Rows, false), (opened.Dense!.Count, opened.IsInPlace));
-        });
-    }
+    [Theory, InlineData("graph-1.bin", false), InlineData("graph-2-64.bin", true), InlineData("graph-3.bin", false)]
+    public void Only_graphs_that_cannot_be_read_are_obsolete(string file, bool isObsolete) =>
+        Assert.Equal(isObsolete, OpenedIndex.IsObsolete(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Golden", file))));
 
     [Theory]
     [InlineData("HNSW", -1), InlineData("IVF_FLAT", 0)]
@@ -110,7 +100,6 @@ public sealed class IndexFormatTests
     {
         TuningOptions.None => s_search,
         TuningOptions.Ef => new IndexSearch(s_search.K, 256) { Path = s_search.Path },
-        TuningOptions.RefineK => s_search with { Options = s_search.Options with { RefineK = 3 } },
         TuningOptions.Probes => s_search with { Options = s_search.Options with { Probes = 12 } },
         _ => throw new NotSupportedException($"add a search that raises {option}"),
     };

@@ -114,25 +114,8 @@ public sealed class QuantizedBuildTests
             2, graph.Search(values.AsSpan(64), new IndexSearch(2, 8) { Path = SearchPath.Walk }, new HnswScratchPool(), found, ref stats));
         Assert.Equal([new Neighbor(1, 0), new Neighbor(0, 64)], found);
         golden[8] = 4;
-        Assert.Contains("version: expected 2..3, found 4",
+        Assert.Contains("version: expected 3, found 4",
             Assert.Throws<InvalidDataException>(() => QuantizedGraph.Open(golden, source)).Message, StringComparison.Ordinal);
-    }
-
-    /// <summary>Release 0.4.0 wrote the files. Above 512 dimensions, its links had fewer bits than dimensions.</summary>
-    [Theory, InlineData(MetricType.IP, 160, 64), InlineData(MetricType.L2, 30, 520)]
-    public async Task File_of_version_2_is_searched_and_merged(MetricType metric, int rows, int dimension)
-    {
-        ContiguousVectors source = Data.Flat(metric, dimension, Data.Uniform(1, rows, dimension));
-        byte[] golden = await File.ReadAllBytesAsync(Path.Combine(AppContext.BaseDirectory, "Golden", $"graph-2-{dimension}.bin"));
-        using QuantizedGraph graph = QuantizedGraph.Open(golden, source);
-        var stats = default(SearchStats);
-        var search = new IndexSearch(3, 8) { Path = SearchPath.Walk };
-        Assert.InRange(Data.Recall(graph, Data.Uniform(2, 50, dimension), search, ref stats), 0.95, 1);
-        Assert.Equal(0, stats.ExactScans);
-        Assert.InRange(new Formats.OpenedIndex(graph).DerivedBytes, rows * dimension / 8, rows * dimension);
-        byte[] current = await BytesAsync(source, new HnswOptions { Seed = 0x0102030405060708 }, null, new Threads(), 1);
-        Assert.Equal(current.AsSpan((int)QuantizedLayout.Parse(current).SignsOffset, 8), graph.Snapshot.Memory!.GetSpan()[..8]);
-        Assert.Equal(rows, new MergedLinks(source, new HnswOptions()).Add(graph));
     }
 
     [Fact]

@@ -8,36 +8,6 @@ namespace MiniMilvus.Index.Tests;
 /// <summary>Each form that this processor has beside the plain one.</summary>
 public sealed unsafe class QuantizedKernelTests
 {
-    [Theory, InlineData(32), InlineData(128), InlineData(32768)]
-    public void Integer_sums_are_those_of_the_scalar_reference_up_to_the_largest(int padded)
-    {
-        var random = new Random(padded);
-        var query = new short[padded];
-        var code = new sbyte[padded];
-        foreach (bool isLargest in new[] { false, true })
-        {
-            for (int i = 0; i < padded; i++)
-            {
-                query[i] = (short)(isLargest ? 230 : random.Next(-230, 231));
-                code[i] = (sbyte)(isLargest ? -127 : random.Next(-127, 128));
-            }
-
-            fixed (short* q = query)
-            {
-                fixed (sbyte* c = code)
-                {
-                    int squares = CodeSums.Scalar<L2Metric>(q, c, padded), products = CodeSums.Scalar<InnerProductMetric>(q, c, padded);
-                    Assert.Equal(squares, CodeSums.One<L2Metric>(q, c, padded));
-                    Assert.Equal(products, CodeSums.One<InnerProductMetric>(q, c, padded));
-                    Assert.Equal(squares, CodeSums.One128<L2Metric>(q, c, padded));
-                    Assert.Equal(products, CodeSums.One128<InnerProductMetric>(q, c, padded));
-                    Assert.Equal(Vector128.Create(squares), CodeSums.Four<L2Metric>(q, c, c, c, c, padded));
-                    Assert.Equal(Vector128.Create(products), CodeSums.Four<InnerProductMetric>(q, c, c, c, c, padded));
-                }
-            }
-        }
-    }
-
     [Theory, MemberData(nameof(Kernels.Wide), MemberType = typeof(Kernels))]
     public void Every_form_gives_what_the_plain_one_gives(InstructionSet form)
     {

@@ -17,21 +17,20 @@ public sealed class SealedGraphTests
 
     /// <summary>For all filters.</summary>
     private static readonly Lazy<SealedGraph> s_clustered =
-        new(() => Seal(Data.Flat(MetricType.L2, 32, Data.Clustered(1, Rows, 32)), false));
+        new(() => Seal(Data.Flat(MetricType.L2, 32, Data.Clustered(1, Rows, 32))));
 
     private readonly HnswScratchPool _pool = new();
 
     [Theory]
-    [InlineData(MetricType.L2, 64, false), InlineData(MetricType.IP, 64, false), InlineData(MetricType.Cosine, 64, false)]
-    [InlineData(MetricType.L2, 37, true), InlineData(MetricType.IP, 64, true), InlineData(MetricType.Cosine, 24, true)]
-    public void Ten_of_the_nearest_are_found_with_the_distances_of_a_scan(MetricType metric, int dimension, bool quantize)
+    [InlineData(MetricType.L2, 64), InlineData(MetricType.IP, 64), InlineData(MetricType.Cosine, 64)]
+    [InlineData(MetricType.L2, 37), InlineData(MetricType.Cosine, 24)]
+    public void Ten_of_the_nearest_are_found_with_the_distances_of_a_scan(MetricType metric, int dimension)
     {
         ContiguousVectors source = Data.Flat(metric, dimension, Data.Clustered(1, Rows, dimension));
-        SealedGraph graph = Seal(source, quantize);
+        SealedGraph graph = Seal(source);
         var stats = new SearchStats();
         double recall = Data.Recall(
-            graph, Data.Clustered(2, Queries, dimension),
-            new IndexSearch(K, 64) { Path = SearchPath.Walk, Options = new() { RefineK = 6 } }, ref stats);
+            graph, Data.Clustered(2, Queries, dimension), new IndexSearch(K, 64) { Path = SearchPath.Walk }, ref stats);
         Assert.True(recall >= 0.95, $"recall {recall}");
         Assert.Equal(0, stats.ExactScans);
         Assert.InRange(stats.DistanceComputations, Queries * 64, Queries * Rows / 2);
@@ -71,19 +70,6 @@ public sealed class SealedGraphTests
         return values;
     }
 
-    [Fact]
-    public void One_value_far_outside_costs_the_other_rows_no_precision()
-    {
-        const int dimension = 32;
-        float[] values = Data.Clustered(1, Rows, dimension);
-        values[(7 * dimension) + 3] = 1e5f;
-        var stats = new SearchStats();
-        double recall = Data.Recall(
-            Seal(Data.Flat(MetricType.L2, dimension, values), quantize: true), Data.Clustered(2, Queries, dimension),
-            new IndexSearch(K, 64) { Path = SearchPath.Walk, Options = new() { RefineK = 6 } }, ref stats);
-        Assert.True(recall >= 0.95, $"recall {recall}");
-    }
-
     [Theory]
     [InlineData(0.01, false), InlineData(0.1, false), InlineData(0.5, false), InlineData(0.01, true), InlineData(0.1, true),
         InlineData(0.5, true)]
@@ -113,7 +99,7 @@ public sealed class SealedGraphTests
         float[] values = Data.Uniform(1, Rows, dimension);
         for (int row = 0; row < Rows; row += 2) values.AsSpan(dimension * 10, dimension).CopyTo(values.AsSpan(row * dimension));
         ContiguousVectors source = Data.Flat(metric, dimension, values);
-        SealedGraph graph = Seal(source, false);
+        SealedGraph graph = Seal(source);
         var stats = new SearchStats();
         Assert.True(
             Data.Recall(graph, Data.Uniform(2, Queries, dimension), new IndexSearch(K, 64) { Path = SearchPath.Walk }, ref stats) >= 0.95);
@@ -128,23 +114,19 @@ public sealed class SealedGraphTests
     public void Tiny_graphs_answer_with_all_they_have(int rows)
     {
         ContiguousVectors source = Data.Flat(MetricType.Cosine, 3, Data.Uniform(1, rows, 3));
-        foreach (bool quantize in new[] { false, true })
+        SealedGraph graph = Seal(source);
+        var stats = new SearchStats();
+        foreach (SearchPath path in Enum.GetValues<SearchPath>())
         {
-            SealedGraph graph = Seal(source, quantize);
-            var stats = new SearchStats();
-            foreach (SearchPath path in Enum.GetValues<SearchPath>())
-            {
-                var results = new Neighbor[100];
-                Assert.Equal(
-                    rows, graph.Search(new float[] { 1, 2, 3 }, new IndexSearch(100, 1) { Path = path }, _pool, results, ref stats));
-            }
+            var results = new Neighbor[100];
+            Assert.Equal(rows, graph.Search(new float[] { 1, 2, 3 }, new IndexSearch(100, 1) { Path = path }, _pool, results, ref stats));
         }
     }
 
     [Fact]
     public void A_row_limit_hides_later_rows()
     {
-        SealedGraph graph = Seal(Data.Flat(MetricType.L2, 16, Data.Uniform(1, Rows, 16)), false);
+        SealedGraph graph = Seal(Data.Flat(MetricType.L2, 16, Data.Uniform(1, Rows, 16)));
         foreach (int limit in new[] { 0, 1, 5, 100, Rows - 1, Rows, Rows + 5 })
         {
             var results = new Neighbor[K];
@@ -164,8 +146,7 @@ public sealed class SealedGraphTests
         Assert.All(
             new[]
             {
-                GraphLayout.RecordsOffset, layout.RowsOffset, layout.NormsOffset, layout.DuplicatesOffset, layout.MidpointsOffset,
-                layout.UpperOffset,
+                GraphLayout.RecordsOffset, layout.RowsOffset, layout.NormsOffset, layout.DuplicatesOffset, layout.UpperOffset,
                 layout.TotalBytes
             }, at => Assert.Equal(0, at % 64));
         Assert.Equal(0, layout.RecordBytes % 64);
@@ -200,13 +181,13 @@ public sealed class SealedGraphTests
             Assert.Throws<InvalidDataException>(() => SealedGraph.Open(bytes.AsMemory(0, length), Data.Flat(MetricType.L2, 8, values)));
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public void Damaged_bytes_are_refused_or_give_a_graph_that_is_safe_to_search(bool quantize)
+    [Fact]
+    public void Damaged_bytes_are_refused_or_give_a_graph_that_is_safe_to_search()
     {
         float[] values = Data.Clustered(1, 300, 8);
         for (int row = 0; row < 300; row += 9) values.AsSpan(row % 4 * 8, 8).CopyTo(values.AsSpan(row * 8));
         ContiguousVectors source = Data.Flat(MetricType.L2, 8, values);
-        byte[] bytes = HnswGraph.Build(source, new HnswOptions { M = 5, EfConstruction = 40 }, CancellationToken.None).Seal(quantize);
+        byte[] bytes = HnswGraph.Build(source, new HnswOptions { M = 5, EfConstruction = 40 }, CancellationToken.None).Seal();
         var random = new Random(1);
         int refused = 0;
         for (int round = 0; round < 2000; round++)
@@ -252,22 +233,21 @@ public sealed class SealedGraphTests
                 "a node not", "one not", StringComparison.Ordinal), StringComparison.Ordinal);
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public void Where_the_cut_runs_through_rows_at_one_distance_the_lowest_rows_are_found(bool quantize)
+    [Fact]
+    public void Where_the_cut_runs_through_rows_at_one_distance_the_lowest_rows_are_found()
     {
         var random = new Random(7);
         float[] values = [.. Enumerable.Range(0, 800 * 3).Select(_ => (float)random.Next(6))];
         for (int i = 0; i < 800; i++) values[3 * i] += i % 7;
         ContiguousVectors source = Data.Flat(MetricType.L2, 3, values);
-        SealedGraph graph = Seal(source, quantize);
+        SealedGraph graph = Seal(source);
         var stats = new SearchStats();
         for (int q = 0; q < 40; q++)
         {
             float[] query = [random.Next(12), random.Next(6), random.Next(6)];
             var results = new Neighbor[K];
             Assert.Equal(
-                K, graph.Search(query,
-                    new IndexSearch(K, 800) { Path = SearchPath.Walk, Options = new() { RefineK = 80 } }, _pool, results, ref stats));
+                K, graph.Search(query, new IndexSearch(K, 800) { Path = SearchPath.Walk }, _pool, results, ref stats));
             Assert.Equal(ExactScan.Search(source, query, K), results);
         }
     }
@@ -275,7 +255,7 @@ public sealed class SealedGraphTests
     [Fact]
     public void A_graph_whose_bytes_were_let_go_answers_no_search()
     {
-        SealedGraph graph = Seal(Data.Flat(MetricType.L2, 4, Data.Uniform(1, 50, 4)), false);
+        SealedGraph graph = Seal(Data.Flat(MetricType.L2, 4, Data.Uniform(1, 50, 4)));
         graph.Dispose();
         graph.Dispose();
         var stats = new SearchStats();
@@ -323,5 +303,5 @@ public sealed class SealedGraphTests
     private static HnswGraph Build(VectorSource source) =>
         HnswGraph.Build(source, new HnswOptions { EfConstruction = 120 }, CancellationToken.None);
 
-    private static SealedGraph Seal(VectorSource source, bool quantize) => SealedGraph.Open(Build(source).Seal(quantize), source);
+    private static SealedGraph Seal(VectorSource source) => SealedGraph.Open(Build(source).Seal(), source);
 }

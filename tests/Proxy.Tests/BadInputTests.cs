@@ -143,7 +143,6 @@ public sealed class BadInputTests
         { "params", """{"ef": 32.0}""", "Type conflict in json: param 'ef' (32.0) should be integer" },
         { "params", """{"ef": true}""", "Type conflict in json: param 'ef' (true) should be integer" },
         { "params", """{"ef": 0}""", "Out of range in json: param 'ef' (0) should be in range [1, 2147483647]" },
-        { "params", """{"refine_k": 0}""", "Out of range in json: param 'refine_k' (0)" },
         { "params", """{"radius": "far"}""", "radius" },
         { "params", """{"radius": 1.0, "range_filter": 2.0}""", "range_filter" },
         { "params", """{"range_filter": 2.0}""", "radius" },

@@ -151,7 +151,7 @@ public sealed class SearchTests
             SearchOf("c", [3, 1], 10, ("params", $$"""{"ef": {{ef}}, "refine_k": 2.5, "nprobe": 8}""")), world.Call());
         Ok(result.Status);
         var sent = world.Node.Searches.Single();
-        Assert.Equal((expected, 8, 2.5f), (sent.Options.Ef, sent.Options.Probes, sent.Options.RefineK));
+        Assert.Equal((expected, 8), (sent.Options.Ef, sent.Options.Probes));
     }
 
     [Fact]

@@ -136,8 +136,11 @@ public sealed class IndexOpenerTests : IDisposable
         return answers;
     }
 
-    private Task<LoadedIndex> OpenAsync() =>
-        new IndexOpener(new TestPool(), s_options, NullLogger.Instance).OpenAsync(_store, isLocal: true, _wanted, e => e, default);
+    private async Task<LoadedIndex> OpenAsync()
+    {
+        var opener = new IndexOpener(new TestPool(), s_options, NullLogger.Instance);
+        return Assert.IsType<LoadedIndex>(await opener.OpenAsync(_store, isLocal: true, _wanted, e => e, default));
+    }
 
     /// <summary>Null stands for a search that damage prevented.</summary>
     private async Task<string?[]> AnswersAsync()

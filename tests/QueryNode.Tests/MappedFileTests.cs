@@ -16,7 +16,7 @@ public sealed class MappedFileTests
 {
     private static readonly long[] s_keys = [.. Enumerable.Range(0, 300).Select(i => (long)i)];
 
-    [Theory, InlineData("graph"), InlineData("int8"), InlineData("lists")]
+    [Theory, InlineData("graph"), InlineData("lists")]
     public async Task Released_segment_stays_mapped_until_its_last_search_ends(string kind)
     {
         await using var world = await World.ReadyAsync();
@@ -289,13 +289,13 @@ public sealed class MappedFileTests
     }
 
     [Fact]
-    public async Task Index_file_of_the_previous_format_is_readable()
+    public async Task Obsolete_index_file_is_unmapped_and_its_rows_are_scanned()
     {
         await using var world = await World.ReadyAsync();
         var record = await FlushedAsync(world);
         var expected = await AnswerAsync(world);
-        await world.IndexAsync(record, isOld: true);
-        await world.Journal.WaitAsync(6006);
+        await world.IndexAsync(record, "obsolete");
+        await world.Journal.WaitAsync(6045);
         Assert.Equal(expected, await AnswerAsync(world));
         Assert.Equal(1, world.Files.Mapped);
     }

@@ -275,20 +275,20 @@ internal sealed class World : IAsyncDisposable
     }
 
     /// <summary>Builds a segment's index, writes its file and commits it.</summary>
-    /// <param name="kind">graph, int8 or lists.</param>
+    /// <param name="kind">graph, lists or obsolete.</param>
     /// <param name="damage">What becomes of the file's bytes; null = there is no file.</param>
     public async Task<string> IndexAsync(SegmentRecord record, string kind = "graph", long attempt = 1,
-        Func<byte[], byte[]?>? damage = null, bool isOld = false, SegmentId? of = null)
+        Func<byte[], byte[]?>? damage = null, SegmentId? of = null)
     {
         var reader = await SegmentReader.OpenAsync(Objects, record.ManifestPath, default);
         var column = (FloatVectorColumn)await reader.ReadColumnAsync(Vector, default);
         var source = new ContiguousVectors(new VectorSpace(MetricType.L2, Dim), column.Values);
-        var graph = HnswGraph.Build(source, new HnswOptions(), default);
-        var old = new ArrayBufferWriter<byte>();
-        graph.WriteTo(old);
-        var content = isOld ? old.WrittenMemory
-            : kind == "lists" ? await ListsBuilder.BuildAsync(source, new IvfOptions(), Pool, 1, default)
-            : graph.Seal(kind == "int8");
+        var content = kind switch
+        {
+            "lists" => await ListsBuilder.BuildAsync(source, new IvfOptions(), Pool, 1, default),
+            "obsolete" => "MMGRAPH2\u0002\0\0\0"u8.ToArray(),
+            _ => HnswGraph.Build(source, new HnswOptions(), default).Seal(),
+        };
         var path = ObjectPaths.IndexFile(Collection, record.Partition, record.Id, 9, attempt);
         var file = IndexFile.Encode(9, reader.Indexed(Vector) with { Segment = of ?? record.Id }, content).ToArray();
         if ((damage is null ? file : damage(file)) is { } bytes)

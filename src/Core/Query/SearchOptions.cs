@@ -9,9 +9,6 @@ public readonly record struct SearchOptions
     /// <summary>The number of IVF lists to scan, or 0 for the index's default.</summary>
     public int Probes { get; init; }
 
-    /// <summary>An int8 index reranks this many times k rows at full precision; 0 selects the node's default.</summary>
-    public float RefineK { get; init; }
-
     /// <summary>The exclusive outer bound of a range search: score &lt; Radius for a distance, and &gt; for a similarity.</summary>
     public float? Radius { get; init; }
 

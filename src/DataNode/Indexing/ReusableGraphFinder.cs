@@ -97,7 +97,7 @@ internal sealed class ReusableGraphFinder(
             var (content, graphView) = await IndexFile.ViewAsync(objects, file.Path, index.Id, reader.Indexed(index.Field), ct);
             using (graphView)
             {
-                if (QuantizedGraph.IsQuantizedGraph(content.Span))
+                if (QuantizedGraph.IsQuantizedGraph(content.Span) && !OpenedIndex.IsObsolete(content.Span))
                 {
                     using var graph = await compute.RunAsync(() => QuantizedGraph.Open(content, source), ct);
                     await compute.RunAsync(() => merged.Add(graph), ct);

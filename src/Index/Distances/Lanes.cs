@@ -37,22 +37,6 @@ internal static class Lanes
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector128<int> Sum4(Vector512<int> a, Vector512<int> b, Vector512<int> c, Vector512<int> d)
-    {
-        Vector128<int> a4 = ReduceTo128(a), b4 = ReduceTo128(b), c4 = ReduceTo128(c), d4 = ReduceTo128(d);
-        Vector128<long> ab = (Sse2.UnpackLow(a4, b4) + Sse2.UnpackHigh(a4, b4)).AsInt64();
-        Vector128<long> cd = (Sse2.UnpackLow(c4, d4) + Sse2.UnpackHigh(c4, d4)).AsInt64();
-        return Sse2.UnpackLow(ab, cd).AsInt32() + Sse2.UnpackHigh(ab, cd).AsInt32();
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<int> ReduceTo128(Vector512<int> v)
-    {
-        Vector256<int> half = v.GetLower() + v.GetUpper();
-        return half.GetLower() + half.GetUpper();
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector128<float> ReduceTo128(Vector512<float> v)
     {
         Vector256<float> half = v.GetLower() + v.GetUpper();

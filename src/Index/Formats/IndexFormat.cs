@@ -11,8 +11,7 @@ public enum TuningOptions
 {
     None = 0,
     Ef = 1,
-    RefineK = 2,
-    Probes = 4,
+    Probes = 2,
 }
 
 /// <summary>
@@ -22,12 +21,6 @@ public enum TuningOptions
 public sealed class IndexFormat
 {
     public static readonly IndexFormat Graph = new(IndexBuild.GraphAsync, OpenedIndex.OfDense, TuningOptions.Ef)
-    {
-        GrowingGraph = HnswOptions.Of,
-    };
-
-    /// <summary>HNSW_SQ. It is built like <see cref="Graph"/>, which also ranks by int8 vectors.</summary>
-    public static readonly IndexFormat Int8Graph = new(IndexBuild.GraphAsync, OpenedIndex.OfDense, TuningOptions.Ef)
     {
         GrowingGraph = HnswOptions.Of,
     };
@@ -51,7 +44,7 @@ public sealed class IndexFormat
     /// <summary>Builds the content of an index file. The column is no longer read once the task completes.</summary>
     public delegate Task<BuiltIndex> Builder(IndexBuild build, CancellationToken ct);
 
-    /// <param name="content">The content of the index file, which an earlier release may have written.</param>
+    /// <param name="content">The content of the index file.</param>
     /// <param name="rows">The segment's row count.</param>
     /// <param name="vectors">The indexed column, if it holds dense vectors.</param>
     /// <exception cref="InvalidDataException">The content is not a valid index of these rows.</exception>
@@ -80,7 +73,6 @@ public sealed class IndexFormat
         DataType.FloatVector => IndexKind.Of(field, index).Structure switch
         {
             IndexStructure.Graph => Graph,
-            IndexStructure.CodedGraph => Int8Graph,
             IndexStructure.Lists => Lists,
             _ => null,
         },

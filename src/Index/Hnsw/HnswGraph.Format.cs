@@ -44,21 +44,16 @@ public sealed partial class HnswGraph
     }
 
     /// <summary>
-    /// Reads a graph that covers the whole source. Every field is validated, so any input yields either a graph that is safe to search or
-    /// an <see cref="InvalidDataException"/>.
+    /// Reads a graph that covers a prefix of the source. The rest can be added later. Every field is validated, so any input yields either
+    /// a graph that is safe to search or an <see cref="InvalidDataException"/>.
     /// </summary>
-    public static HnswGraph Read(ReadOnlySpan<byte> bytes, VectorSource source) => Read(bytes, source, rowsMin: source.Count);
-
-    /// <summary>Reads and validates a graph that covers a prefix of the source. The rest can be added later.</summary>
-    public static HnswGraph ReadBegun(ReadOnlySpan<byte> bytes, VectorSource source) => Read(bytes, source, rowsMin: 0);
-
-    private static HnswGraph Read(ReadOnlySpan<byte> bytes, VectorSource source, int rowsMin)
+    public static HnswGraph ReadBegun(ReadOnlySpan<byte> bytes, VectorSource source)
     {
         if (bytes.Length < HeaderBytes) throw Malformed("header bytes", $"{HeaderBytes} or more", bytes.Length);
         Expect("version", FormatVersion, bytes[0]);
         Expect("metric", MetricByte(source.Space.Metric), bytes[1]);
         Expect("dimension", source.Space.Dimension, BinaryPrimitives.ReadInt32LittleEndian(bytes[2..]));
-        int rows = CheckRange("rows", rowsMin, source.Count, BinaryPrimitives.ReadInt32LittleEndian(bytes[6..]));
+        int rows = CheckRange("rows", 0, source.Count, BinaryPrimitives.ReadInt32LittleEndian(bytes[6..]));
         int m = CheckRange("M", 2, 2048, BinaryPrimitives.ReadInt32LittleEndian(bytes[10..]));
         int efConstruction = CheckRange("efConstruction", 1, 32768, BinaryPrimitives.ReadInt32LittleEndian(bytes[14..]));
         ulong seed = BinaryPrimitives.ReadUInt64LittleEndian(bytes[18..]);

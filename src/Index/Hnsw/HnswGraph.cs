@@ -92,11 +92,11 @@ public sealed partial class HnswGraph : GrowingIndex
     /// <summary>Releases the writer's working memory. Rows can still be inserted afterward, with no loss of recall.</summary>
     public override void Finish() => (_writerState, _inserter, _batch) = (null, null, null);
 
-    /// <summary>Serializes a <see cref="SealedGraph"/>, optionally with int8 vectors. Must not run during an insert.</summary>
-    public byte[] Seal(bool quantize = false)
+    /// <summary>Serializes a <see cref="SealedGraph"/>. Must not run during an insert.</summary>
+    public byte[] Seal()
     {
         using MemoryHandle pin = PinIdleLinks("seal");
-        return new GraphWriter(Source, _links, Options, _count, _entry, quantize ? NodeEncoding.Int8 : NodeEncoding.Float32).Write();
+        return new GraphWriter(Source, _links, Options, _count, _entry).Write();
     }
 
     /// <inheritdoc cref="GraphWriter.WriteLazily"/>
@@ -104,7 +104,7 @@ public sealed partial class HnswGraph : GrowingIndex
     {
         using MemoryHandle pin = PinIdleLinks("seal");
         Finish();
-        return new GraphWriter(Source, _links, Options, _count, _entry, NodeEncoding.Float32).WriteLazily();
+        return new GraphWriter(Source, _links, Options, _count, _entry).WriteLazily();
     }
 
     internal override void Free()

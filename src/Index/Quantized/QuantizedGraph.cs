@@ -1,4 +1,3 @@
-using MiniMilvus.Core.Memory;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Index.Ranking;
@@ -35,11 +34,6 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
     /// <summary>The snapshot of an unverified file reads the sign bits, so the first search creates it.</summary>
     internal QuantizedSnapshot Snapshot => _snapshot ??= CreateSnapshot();
 
-    internal long DerivedBytes => _snapshot?.Memory?.Bytes ?? 0;
-
-    /// <summary>False for version 2, whose sign bits are derived from all its vectors.</summary>
-    internal bool CanVerifyOnUse => _layout.Version > 2;
-
     internal QuantizedRecords Records => _bytes.IsDisposed
         ? throw new ObjectDisposedException(nameof(QuantizedGraph))
         : new(_layout, _bytes.Pointer, _layout.Rows);
@@ -68,7 +62,6 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         InstructionSet kernels, ReadOnlyMemory<byte> bytes, VectorSource source, UnverifiedIndex? unverified = null)
     {
         QuantizedLayout layout = QuantizedLayout.Parse(bytes.Span);
-        if (unverified is not null) Layouts.CheckRange("version", 3, 3, layout.Version);
         if (layout.Metric != source.Space.Metric) throw Layouts.Malformed("metric", source.Space.Metric, layout.Metric);
         Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
         Layouts.CheckRange("rows", source.Count, source.Count, layout.Rows);
@@ -86,11 +79,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
     }
 
     /// <summary>Releases the bytes. No search may be running or start later.</summary>
-    public void Dispose()
-    {
-        _bytes.Dispose();
-        _snapshot?.Memory?.Dispose();
-    }
+    public void Dispose() => _bytes.Dispose();
 
     /// <inheritdoc/>
     public override int Search(
@@ -112,13 +101,9 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         var centroid = new ReadOnlySpan<float>(start + layout.CentroidOffset, layout.Dimension);
         var encoder = new Int8Encoder(layout, centroid);
         int* duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null;
-
-        // Version 2 has no sign bits per row, so they are derived in memory.
-        NativeChunk<byte>? signs = layout.Version == 2 ? new(layout.Rows * layout.SignBytes) : null;
-        var records = new QuantizedRecords(layout, start, layout.Rows, signs is null ? null : signs.Pointer) { Verifier = verifier };
-        for (int row = 0; signs is not null && row < layout.Rows; row++) records.EncodeSigns(row);
+        var records = new QuantizedRecords(layout, start, layout.Rows) { Verifier = verifier };
         var entries = new EntryPoints(new ReadOnlySpan<int>(start + layout.EntriesOffset, layout.Entries).ToArray(), records);
-        return new QuantizedSnapshot(Source, records, entries, encoder, duplicates, layout.Rows, signs)
+        return new QuantizedSnapshot(Source, records, entries, encoder, duplicates, layout.Rows, memory: null)
         {
             Growth = _unverified?.Growth ?? _kernels switch
             {

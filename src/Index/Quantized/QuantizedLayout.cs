@@ -10,6 +10,7 @@ namespace MiniMilvus.Index.Quantized;
 internal sealed record QuantizedLayout
 {
     public const int HeaderBytes = 128;
+    public const int Version = 3;
 
     /// <summary>Below this dimension, quantization saves no space.</summary>
     public const int DimensionMin = 16;
@@ -24,9 +25,6 @@ internal sealed record QuantizedLayout
     public const int FloatsPerEf = 2048;
 
     private const int EntriesMax = 512;
-
-    /// <summary>3, or 2 for a file of an earlier release, which stores sign bits per link instead of per row.</summary>
-    public int Version { get; private init; } = 3;
 
     public required MetricType Metric { get; init; }
     public required int Dimension { get; init; }
@@ -51,7 +49,7 @@ internal sealed record QuantizedLayout
 
     public int CodeBytes => Padded + NodeMetadata.Bytes;
     public int SignBytes => (Padded / 8) + SignFactors.Bytes;
-    public int ListBytes => Slots * (sizeof(int) + LinkCodeBytes);
+    public int ListBytes => Slots * sizeof(int);
 
     /// <summary>The size of a row in all sections, including that of duplicates.</summary>
     public int RowBytes => CodeBytes + SignBytes + ListBytes + sizeof(int);
@@ -64,14 +62,10 @@ internal sealed record QuantizedLayout
     public long CentroidOffset => ListsOffset + ((long)Rows * ListBytes);
     public long EntriesOffset => Layouts.AlignUp(CentroidOffset + (4L * Dimension));
     public long SignsOffset => EntriesOffset + (4L * Entries);
-    public long DuplicatesOffset => Layouts.AlignUp(SignsOffset + (Version == 2 ? Entries * LinkCodeBytes : (long)Rows * SignBytes));
+    public long DuplicatesOffset => Layouts.AlignUp(SignsOffset + ((long)Rows * SignBytes));
     public long TotalBytes => Layouts.AlignUp(DuplicatesOffset + (HasDuplicates ? 4L * Rows : 0));
 
     public static ReadOnlySpan<byte> Magic => "MMGRAPH2"u8;
-
-    // The link codes of version 2 are never read, but their size determines the offsets.
-    private int SignBits => Version > 2 || Padded <= 512 ? Padded : Math.Min(1024, ((Padded / 2) + 63) / 64 * 64);
-    private int LinkCodeBytes => Version == 2 ? 8 + (SignBits / 8) : 0;
 
     /// <summary>Whether a quantized graph supports this dimension and M, and would fit in one byte array.</summary>
     /// <remarks>IP always prefers it, because full-precision HNSW cannot remove an offset that all rows share.</remarks>
@@ -101,7 +95,7 @@ internal sealed record QuantizedLayout
         int[] fields =
         [
             Version, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, HasDuplicates ? 1 : 0, CodeBytes, ListBytes,
-            SignBits, Slots, Entries,
+            Padded, Slots, Entries,
         ];
         for (int i = 0; i < fields.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], fields[i]);
         BinaryPrimitives.WriteUInt64LittleEndian(header[56..], Seed);
@@ -116,9 +110,9 @@ internal sealed record QuantizedLayout
     {
         if (bytes.Length < HeaderBytes || !bytes[..8].SequenceEqual(Magic))
             throw Layouts.Malformed("header", $"{HeaderBytes} bytes that begin with MMGRAPH2", $"{bytes.Length} bytes without it");
+        Layouts.CheckRange("version", Version, Version, Layouts.ReadInt32(bytes, 8));
         var layout = new QuantizedLayout
         {
-            Version = Layouts.CheckRange("version", 2, 3, Layouts.ReadInt32(bytes, 8)),
             Metric = Layouts.MetricOf(Layouts.ReadInt32(bytes, 12)),
             Dimension = Layouts.CheckRange("dimension", 1, VectorSpace.DimensionMax, Layouts.ReadInt32(bytes, 16)),
             Rows = Layouts.CheckRange("rows", 1, int.MaxValue - 1, Layouts.ReadInt32(bytes, 20)),

@@ -44,11 +44,10 @@ internal readonly unsafe struct QuantizedRecords
     private readonly nint _codeBytes, _signBytes, _listBytes;
 
     /// <param name="rows">The number of visible nodes.</param>
-    /// <param name="signs">The sign bits, if the file has no section for them.</param>
-    public QuantizedRecords(QuantizedLayout layout, byte* start, int rows, byte* signs = null)
+    public QuantizedRecords(QuantizedLayout layout, byte* start, int rows)
     {
         _codes = start + QuantizedLayout.CodesOffset;
-        _signs = signs != null ? signs : start + layout.SignsOffset;
+        _signs = start + layout.SignsOffset;
         _lists = start + layout.ListsOffset;
         (_codeBytes, _signBytes, _listBytes) = (layout.CodeBytes, layout.SignBytes, layout.ListBytes);
         (Rows, Padded, Slots) = (rows, layout.Padded, layout.Slots);

@@ -3,16 +3,6 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>How a node's vector is stored.</summary>
-internal enum NodeEncoding
-{
-    /// <summary>Full precision.</summary>
-    Float32 = 0,
-
-    /// <summary>One signed byte per dimension (Milvus: HNSW_SQ with sq_type SQ8). Reranking reads the source.</summary>
-    Int8 = 1,
-}
-
 /// <summary>
 /// The header of a sealed graph (docs/formats/graph.md). Section offsets are relative to its start and 64-byte aligned. An absent section
 /// has length 0.
@@ -23,7 +13,6 @@ internal sealed record GraphLayout
     public const int Version = 1;
     public const int LevelMax = 30;
 
-    public required NodeEncoding Encoding { get; init; }
     public required MetricType Metric { get; init; }
     public required int Dimension { get; init; }
     public required int Rows { get; init; }
@@ -38,10 +27,7 @@ internal sealed record GraphLayout
     /// </summary>
     public required int Entry { get; init; }
 
-    /// <summary>The quantization step of an int8 graph.</summary>
-    public required float Scale { get; init; }
-
-    public int VectorBytes => Encoding == NodeEncoding.Float32 ? Dimension * sizeof(float) : AlignUp(Dimension, 32);
+    public int VectorBytes => Dimension * sizeof(float);
 
     /// <summary>Where the links begin in a record.</summary>
     public int LinksOffset => AlignUp(VectorBytes, Layouts.Alignment);
@@ -58,10 +44,9 @@ internal sealed record GraphLayout
     public const long RecordsOffset = HeaderBytes;
     public long RowsOffset => Layouts.AlignUp(RecordsOffset + ((long)Rows * RecordBytes));
     public long NormsOffset => Layouts.AlignUp(RowsOffset + (4L * Rows));
-    public bool HasNorms => Metric == MetricType.Cosine && Encoding == NodeEncoding.Float32;
+    public bool HasNorms => Metric == MetricType.Cosine;
     public long DuplicatesOffset => Layouts.AlignUp(NormsOffset + (HasNorms ? 4L * Rows : 0));
-    public long MidpointsOffset => Layouts.AlignUp(DuplicatesOffset + (HasDuplicates ? 4L * Rows : 0));
-    public long UpperOffset => Layouts.AlignUp(MidpointsOffset + (Encoding == NodeEncoding.Int8 ? 4L * Dimension : 0));
+    public long UpperOffset => Layouts.AlignUp(DuplicatesOffset + (HasDuplicates ? 4L * Rows : 0));
     public long TotalBytes => Layouts.AlignUp(UpperOffset + UpperBytes);
 
     public static ReadOnlySpan<byte> Magic => "MMGRAPH1"u8;
@@ -73,14 +58,13 @@ internal sealed record GraphLayout
         Magic.CopyTo(header);
         int[] fields =
         [
-            Version, (int)Encoding, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, Levels, Entry, HasDuplicates ? 1 : 0,
+            Version, 0, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, Levels, Entry, HasDuplicates ? 1 : 0,
             RecordBytes, LinksOffset,
         ];
         for (int i = 0; i < fields.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], fields[i]);
         BinaryPrimitives.WriteUInt64LittleEndian(header[56..], Seed);
-        long[] offsets = [RowsOffset, NormsOffset, DuplicatesOffset, MidpointsOffset, UpperOffset, UpperBytes, TotalBytes];
+        long[] offsets = [RowsOffset, NormsOffset, DuplicatesOffset, UpperOffset, UpperOffset, UpperBytes, TotalBytes];
         for (int i = 0; i < offsets.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(header[(64 + (8 * i))..], offsets[i]);
-        BinaryPrimitives.WriteSingleLittleEndian(header[120..], Scale);
     }
 
     /// <summary>Parses a header and verifies its derived fields.</summary>
@@ -91,7 +75,6 @@ internal sealed record GraphLayout
         Layouts.CheckRange("version", Version, Version, Layouts.ReadInt32(bytes, 8));
         var layout = new GraphLayout
         {
-            Encoding = (NodeEncoding)Layouts.CheckRange("encoding", 0, 1, Layouts.ReadInt32(bytes, 12)),
             Metric = Layouts.MetricOf(Layouts.ReadInt32(bytes, 16)),
             Dimension = Layouts.CheckRange("dimension", 1, Distances.VectorSpace.DimensionMax, Layouts.ReadInt32(bytes, 20)),
             Rows = Layouts.CheckRange("rows", 0, int.MaxValue - 1, Layouts.ReadInt32(bytes, 24)),
@@ -102,12 +85,9 @@ internal sealed record GraphLayout
             HasDuplicates = Layouts.CheckRange("duplicates flag", 0, 1, Layouts.ReadInt32(bytes, 44)) == 1,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]),
             UpperBytes = BinaryPrimitives.ReadInt64LittleEndian(bytes[104..]),
-            Scale = BinaryPrimitives.ReadSingleLittleEndian(bytes[120..]),
         };
         if (layout.UpperBytes is < 0 or > int.MaxValue) throw Layouts.Malformed("upper bytes", $"0..{int.MaxValue}", layout.UpperBytes);
         if (layout.TotalBytes != bytes.Length) throw Layouts.Malformed("bytes", layout.TotalBytes, bytes.Length);
-        if (!float.IsFinite(layout.Scale) || layout.Scale < 0)
-            throw Layouts.Malformed("scale", "a finite, non-negative number", layout.Scale);
         Span<byte> reencoded = stackalloc byte[HeaderBytes];
         layout.Encode(reencoded);
         Layouts.CheckHeader(reencoded, bytes);

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Vectors;
 
@@ -16,21 +15,19 @@ internal sealed class GraphWriter
     private readonly VectorSource _source;
     private readonly GraphLinks _links;
     private readonly GraphLayout _layout;
-    private readonly Int8Code? _quantizer;
     private readonly int[] _rowOf;
     private readonly int[] _nodeOf;
 
     // The sorted nodes of each upper level, starting at level 1.
     private readonly List<int[]> _levels = [];
 
-    public GraphWriter(VectorSource source, GraphLinks links, HnswOptions options, int rows, int entryRow, NodeEncoding encoding)
+    public GraphWriter(VectorSource source, GraphLinks links, HnswOptions options, int rows, int entryRow)
     {
         _source = source;
         _links = links;
         _rowOf = NodeOrder.RowsOf(links, rows);
         _nodeOf = new int[rows];
         for (int node = 0; node < rows; node++) _nodeOf[_rowOf[node]] = node;
-        _quantizer = encoding == NodeEncoding.Int8 ? Int8Code.Train(source, rows) : null;
         int topLevel = rows == 0 ? 0 : links.Levels[entryRow];
         for (int level = 1; level <= topLevel; level++)
             _levels.Add(
@@ -41,7 +38,6 @@ internal sealed class GraphWriter
         int entry = rows == 0 ? -1 : topLevel == 0 ? _nodeOf[entryRow] : IndexInLevel(topLevel, _nodeOf[entryRow]);
         _layout = new GraphLayout
         {
-            Encoding = encoding,
             Metric = source.Space.Metric,
             Dimension = source.Space.Dimension,
             Rows = rows,
@@ -50,7 +46,6 @@ internal sealed class GraphWriter
             Levels = topLevel,
             Seed = options.Seed,
             Entry = entry,
-            Scale = _quantizer?.Scale ?? 0,
             HasDuplicates = links.DuplicateCount > 0,
             UpperBytes = (4L * topLevel) + _levels.Sum(l => 4L * l.Length * (2 + options.M)),
         };
@@ -88,7 +83,7 @@ internal sealed class GraphWriter
         using MemoryHandle pin = _links.Memory.Pin();
         for (int node = firstNode; !to.IsEmpty; node++, to = to[_layout.RecordBytes..])
         {
-            WriteVector(_source.Row(_rowOf[node]), to[.._layout.VectorBytes]);
+            MemoryMarshal.AsBytes(_source.Row(_rowOf[node])).CopyTo(to);
             WriteLinks(_links.List(_rowOf[node], 0), 0, to.Slice(_layout.LinksOffset, 2 * _layout.M * sizeof(int)));
         }
     }
@@ -105,24 +100,11 @@ internal sealed class GraphWriter
                     _links.NextDuplicate(_rowOf[node]) is >= 0 and var next ? _nodeOf[next] : GraphLinks.End);
         }
 
-        for (int i = 0; _quantizer is not null && i < _quantizer.Midpoints.Length; i++)
-            WriteInt32(bytes, _layout.MidpointsOffset, i, BitConverter.SingleToInt32Bits(_quantizer.Midpoints[i]));
         WriteUpperLevels(bytes);
     }
 
     // Whether the row belongs in an upper level. A row that duplicates another's vector may be assigned the level, but has no links there.
     private bool IsLinked(int row, int entryRow, int level) => row == entryRow || _links.List(row, level)[0] >= 0;
-
-    private void WriteVector(ReadOnlySpan<float> vector, Span<byte> to)
-    {
-        if (_quantizer is null)
-        {
-            MemoryMarshal.AsBytes(vector).CopyTo(to);
-            return;
-        }
-
-        _quantizer.Encode(vector, MemoryMarshal.Cast<byte, sbyte>(to));
-    }
 
     private void WriteUpperLevels(Span<byte> bytes)
     {

@@ -53,34 +53,3 @@ internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private float* VectorOf(int node) => (float*)(records + (node * stride));
 }
-
-/// <summary>Approximate distances from int8 vectors.</summary>
-internal readonly unsafe struct Int8Nodes<TMetric>(byte* records, nint stride, short* query, int padded, float baseDistance, float factor)
-    : INodeScorer
-    where TMetric : struct, IMetric
-{
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float DistanceTo(int node)
-    {
-        int sum = CodeSums.One<TMetric>(query, VectorOf(node), padded);
-        return baseDistance + (factor * (TMetric.IsL2 ? (float)(uint)sum : sum));
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public Vector128<float> DistancesTo(int a, int b, int c, int d)
-    {
-        Vector128<int> sums = CodeSums.Four<TMetric>(query, VectorOf(a), VectorOf(b), VectorOf(c), VectorOf(d), padded);
-        Vector128<float> floats = TMetric.IsL2 ? Vector128.ConvertToSingle(sums.AsUInt32()) : Vector128.ConvertToSingle(sums);
-        return Vector128.Create(baseDistance) + (factor * floats);
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void Prefetch(int node)
-    {
-        if (!Sse.IsSupported) return;
-        for (int offset = 0; offset < padded; offset += 64) Sse.Prefetch0(records + (node * stride) + offset);
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private sbyte* VectorOf(int node) => (sbyte*)(records + (node * stride));
-}

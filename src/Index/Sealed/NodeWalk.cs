@@ -104,7 +104,6 @@ internal readonly unsafe struct GraphView
     /// <summary>Each node's next duplicate, or −1. Null if the graph has no duplicates.</summary>
     public required int* Duplicates { get; init; }
 
-    public required float* Midpoints { get; init; }
     public required int** UpperLevels { get; init; }
     public required int Levels { get; init; }
     public required int Entry { get; init; }

@@ -4,7 +4,6 @@ using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Ranking;
-using MiniMilvus.Index.Scan;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.Storage.Checksums;
 
@@ -14,8 +13,8 @@ namespace MiniMilvus.Index.Sealed;
 /// An immutable HNSW graph, searched in place in an array or mapped file (docs/formats/graph.md). Each node's vector is stored next to its
 /// links, so a hop touches few pages.
 /// <code>
-/// file:    header | records | node-to-row map | norms | duplicates | midpoints | upper levels
-/// record:  float or int8 vector | 2M level-0 links
+/// file:    header | records | node-to-row map | norms | duplicates | upper levels
+/// record:  vector | 2M level-0 links
 /// </code>
 /// Opening validates the structure without copying. The graph keeps the bytes and their mapping alive; they must not change.
 /// </summary>
@@ -39,7 +38,6 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             RowOf = (int*)(start + layout.RowsOffset),
             Norms = layout.HasNorms ? (float*)(start + layout.NormsOffset) : null,
             Duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null,
-            Midpoints = layout.Encoding == NodeEncoding.Int8 ? (float*)(start + layout.MidpointsOffset) : null,
             UpperLevels = bytes.KeepLevels(levels),
             Levels = layout.Levels,
             Entry = layout.Entry,
@@ -59,12 +57,6 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
 
     /// <summary>The beam width during construction.</summary>
     public int EfConstruction => _layout.EfConstruction;
-
-    /// <summary>Whether nodes store int8 vectors, in which case results are reranked at full precision.</summary>
-    public bool IsQuantized => _layout.Encoding == NodeEncoding.Int8;
-
-    /// <summary>Whether the bytes start with this format's magic.</summary>
-    public static bool IsSealedGraph(ReadOnlySpan<byte> bytes) => bytes.StartsWith(GraphLayout.Magic);
 
     /// <summary>Opens a graph that covers the whole source, or throws <see cref="InvalidDataException"/>.</summary>
     public static SealedGraph Open(ReadOnlyMemory<byte> bytes, VectorSource source) => Open(bytes, source, verifier: null);
@@ -99,19 +91,18 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         ObjectDisposedException.ThrowIf(_bytes.IsDisposed, this);
         if (CheckSearch(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         int count = Count;
-        int rerankCount = IsQuantized ? (int)Math.Min(allowed, Math.Max(k, Math.Ceiling(k * (double)search.Options.RefineK))) : k;
-        int ef = Math.Min(Math.Max(search.Ef, rerankCount), count);
+        int ef = Math.Min(Math.Max(search.Ef, k), count);
         if (!ChoosesScan(search.Path, allowed, count, WalkCostPerScanCost * ef * M))
         {
             HnswScratch scratch = pool.Rent();
             try
             {
-                scratch.Prepare(count, ef, 2 * M, Math.Max(query.Length, _layout.VectorBytes / 2));
+                scratch.Prepare(count, ef, 2 * M, query.Length);
                 scratch.RequireFullReset();
                 if (Walk(query, search, allowed, limit, ef, scratch, ref stats) && scratch.BeamCount >= k
                     && (search.Path == SearchPath.Walk || !IsTrapped(query, scratch, OrderedKey.Row(scratch.Beam[k - 1]))))
                 {
-                    WriteResults(query, scratch, k, Math.Min(rerankCount, scratch.BeamCount), results, ref stats);
+                    WriteResults(scratch, k, results);
                     return k;
                 }
             }
@@ -137,45 +128,18 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         Source.Space.Prepare(query, scratch.Query.AsSpan(0, query.Length));
         fixed (float* prepared = scratch.Query)
         {
-            if (!IsQuantized)
+            return _layout.Metric switch
             {
-                return _layout.Metric switch
-                {
-                    MetricType.L2 => Walk(
-                        new FloatNodes<L2Metric>(_view.Records, _view.RecordBytes, _view.Norms, prepared, query.Length),
-                        search, allowed, limit, ef, scratch, ref stats),
-                    MetricType.IP => Walk(
-                        new FloatNodes<InnerProductMetric>(_view.Records, _view.RecordBytes, _view.Norms, prepared, query.Length),
-                        search, allowed, limit, ef, scratch, ref stats),
-                    _ => Walk(
-                        new FloatNodes<CosineMetric>(_view.Records, _view.RecordBytes, _view.Norms, prepared, query.Length),
-                        search, allowed, limit, ef, scratch, ref stats),
-                };
-            }
-
-            // Quantize the query into a separate buffer, because scratch.Query is the input.
-            short[] queryCodes = ArrayPool<short>.Shared.Rent(_layout.VectorBytes);
-            try
-            {
-                var quantizer = new Int8Code(
-                    _layout.Metric, new ReadOnlySpan<float>(_view.Midpoints, _layout.Dimension).ToArray(), _layout.Scale);
-                (float start, float factor) =
-                    quantizer.Prepare(scratch.Query.AsSpan(0, query.Length), queryCodes.AsSpan(0, _layout.VectorBytes));
-                fixed (short* coded = queryCodes)
-                {
-                    return _layout.Metric == MetricType.L2
-                        ? Walk(
-                            new Int8Nodes<L2Metric>(_view.Records, _view.RecordBytes, coded, _layout.VectorBytes, start, factor),
-                            search, allowed, limit, ef, scratch, ref stats)
-                        : Walk(
-                            new Int8Nodes<InnerProductMetric>(_view.Records, _view.RecordBytes, coded, _layout.VectorBytes, start, factor),
-                            search, allowed, limit, ef, scratch, ref stats);
-                }
-            }
-            finally
-            {
-                ArrayPool<short>.Shared.Return(queryCodes);
-            }
+                MetricType.L2 => Walk(
+                    new FloatNodes<L2Metric>(_view.Records, _view.RecordBytes, _view.Norms, prepared, query.Length),
+                    search, allowed, limit, ef, scratch, ref stats),
+                MetricType.IP => Walk(
+                    new FloatNodes<InnerProductMetric>(_view.Records, _view.RecordBytes, _view.Norms, prepared, query.Length),
+                    search, allowed, limit, ef, scratch, ref stats),
+                _ => Walk(
+                    new FloatNodes<CosineMetric>(_view.Records, _view.RecordBytes, _view.Norms, prepared, query.Length),
+                    search, allowed, limit, ef, scratch, ref stats),
+            };
         }
     }
 
@@ -188,36 +152,20 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         return new BeamSearch<NodeWalk<TScorer>>(walk, ef, scratch).Run(best, search, Count, limit, allowed, ref stats);
     }
 
-    private void WriteResults(
-        ReadOnlySpan<float> query, HnswScratch scratch, int k, int rerankCount, Span<Neighbor> results, ref SearchStats stats)
+    private void WriteResults(HnswScratch scratch, int k, Span<Neighbor> results)
     {
+        // The beam breaks ties by node, but results break them by row. Include all ties with the k-th result.
         ReadOnlySpan<ulong> beam = scratch.Beam;
-        if (!IsQuantized)
-        {
-            // The beam breaks ties by node, but results break them by row. Include all ties with the k-th result.
-            float kthDistance = OrderedKey.Distance(beam[k - 1]);
-            int tied = k;
-            while (tied < scratch.BeamCount && OrderedKey.Distance(beam[tied]).Equals(kthDistance)) tied++;
-            Neighbor[]? rented = tied > k ? ArrayPool<Neighbor>.Shared.Rent(tied) : null;
-            Span<Neighbor> found = rented is null ? results[..k] : rented.AsSpan(0, tied);
-            for (int i = 0; i < tied; i++) found[i] = new Neighbor(_view.RowOf[OrderedKey.Row(beam[i])], OrderedKey.Distance(beam[i]));
-            found.Sort();
-            if (rented is null) return;
-            found[..k].CopyTo(results);
-            ArrayPool<Neighbor>.Shared.Return(rented);
-            return;
-        }
-
-        // Rerank at full precision.
-        stats.DistanceComputations += rerankCount;
-        var heap = new TopKHeap(k);
-        for (int i = 0; i < rerankCount; i++)
-        {
-            int row = _view.RowOf[OrderedKey.Row(beam[i])];
-            ExactScan.Scan(Source, row, 1, query, default(AllRows), ref heap);
-        }
-
-        heap.DrainSorted(results);
+        float kthDistance = OrderedKey.Distance(beam[k - 1]);
+        int tied = k;
+        while (tied < scratch.BeamCount && OrderedKey.Distance(beam[tied]).Equals(kthDistance)) tied++;
+        Neighbor[]? rented = tied > k ? ArrayPool<Neighbor>.Shared.Rent(tied) : null;
+        Span<Neighbor> found = rented is null ? results[..k] : rented.AsSpan(0, tied);
+        for (int i = 0; i < tied; i++) found[i] = new Neighbor(_view.RowOf[OrderedKey.Row(beam[i])], OrderedKey.Distance(beam[i]));
+        found.Sort();
+        if (rented is null) return;
+        found[..k].CopyTo(results);
+        ArrayPool<Neighbor>.Shared.Return(rented);
     }
 }
 

@@ -46,7 +46,6 @@ internal sealed class RecallCheck(HostOptions options, IClusterPeers peers)
         var advice = IndexKind.Of(collection.Schema.Find(index.Field)!, index).Structure switch
         {
             IndexStructure.Lists => "raise nprobe in the search parameters, or use an HNSW index",
-            IndexStructure.CodedGraph => "raise ef and refine_k in the search parameters, or use an HNSW index",
             _ => "raise ef in the search parameters, or recreate the index with a larger M and efConstruction",
         };
         return recall.IsLow

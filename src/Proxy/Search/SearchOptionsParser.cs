@@ -18,9 +18,6 @@ internal static class SearchOptionsParser
         {
             Ef = ef is null ? 0 : Math.Max(ef.Value, topK),
             Probes = Integer(parameters, "nprobe", ProbesMax) ?? 0,
-            RefineK = parameters.Number("refine_k") is not { } refine ? 0
-                : refine >= 1 ? refine
-                : throw Invalid($"Out of range in json: param 'refine_k' ({refine}) should be in range [1, {float.MaxValue}]"),
             Radius = parameters.Number("radius"),
             RangeFilter = parameters.Number("range_filter"),
             IgnoreGrowing = parameters.Flag("ignore_growing"),

@@ -57,7 +57,7 @@ internal sealed class ColdIndexSearch
         (_read, _request, _pool) = (read, request, pool);
 
         // The cold index supports only these options. Any other, including one added later, forces a scan instead of being ignored.
-        var isSupported = request.Options with { Ef = 0, Probes = 0, RefineK = 0, IgnoreGrowing = false } == default;
+        var isSupported = request.Options with { Ef = 0, Probes = 0, IgnoreGrowing = false } == default;
         if (!isSupported || !request.ByteQueries.IsEmpty || options.SearchPath == SearchPath.Scan
             || collection.Indexes.FirstOrDefault(i => i.Field == request.VectorField && i.Metric == request.Metric) is not { } index)
         {

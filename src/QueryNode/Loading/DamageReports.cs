@@ -25,9 +25,14 @@ internal sealed class DamageReports(SegmentStore store, ICoordinator coordinator
 
     public async ValueTask ReportAsync(SegmentRecord record, SegmentIndexRecord file, string problem, CancellationToken ct)
     {
-        await coordinator.CommitAsync(new DiscardIndex(record.Channel, default, record.Id, record.Collection, file.IndexId, file.Path), ct);
-        _reported.TryAdd(file.Path, true);
+        await DiscardAsync(record, file, ct);
         Log.IndexRefused(logger, record.Channel, record.Id, problem);
+    }
+
+    public async ValueTask ReportObsoleteAsync(SegmentRecord record, SegmentIndexRecord file, CancellationToken ct)
+    {
+        await DiscardAsync(record, file, ct);
+        Log.IndexObsolete(logger, record.Channel, record.Id);
     }
 
     public async ValueTask ReportAsync(IEnumerable<DamagedDeletes> damaged, CancellationToken ct)
@@ -56,5 +61,11 @@ internal sealed class DamageReports(SegmentStore store, ICoordinator coordinator
         }
 
         return damaged;
+    }
+
+    private async ValueTask DiscardAsync(SegmentRecord record, SegmentIndexRecord file, CancellationToken ct)
+    {
+        await coordinator.CommitAsync(new DiscardIndex(record.Channel, default, record.Id, record.Collection, file.IndexId, file.Path), ct);
+        _reported.TryAdd(file.Path, true);
     }
 }

@@ -23,7 +23,8 @@ internal sealed class IndexOpener(IComputePool pool, QueryNodeOptions options, I
 {
     /// <param name="isLocal">Whether the source is the store itself, and not the cache of a bucket.</param>
     /// <param name="onDamage">A read of a damaged block throws what this returns. If null, the whole file is verified now.</param>
-    public async Task<LoadedIndex> OpenAsync(
+    /// <returns>Null if the file has an obsolete format, and must be rebuilt.</returns>
+    public async Task<LoadedIndex?> OpenAsync(
         IObjectStore source, bool isLocal, WantedIndex wanted, Func<MiniMilvusException, Exception>? onDamage, CancellationToken ct)
     {
         var file = wanted.File;
@@ -35,11 +36,17 @@ internal sealed class IndexOpener(IComputePool pool, QueryNodeOptions options, I
         }
 
         var (content, view) = await IndexFile.ViewAsync(source, file.Path, file.IndexId, wanted.Column, ct);
+        if (OpenedIndex.IsObsolete(content.Span))
+        {
+            view.Dispose();
+            return null;
+        }
+
         OpenedIndex? opened = null;
         try
         {
             opened = await pool.RunAsync(() => wanted.Format.Open(content, wanted.Rows, wanted.Vectors), ct);
-            if (usesTable && opened.CanVerifyOnUse)
+            if (usesTable)
             {
                 var derived = await pool.RunAsync(() => IndexBlocks.Encode(view.Bytes.Span, file.IndexId, opened.Growth, file.Path), ct);
                 await (table.Span.SequenceEqual(derived.ToArray()) ? Task.CompletedTask : SaveTableAsync(source, file, derived, ct));

@@ -135,7 +135,13 @@ internal sealed class SegmentLoader(
             await FetchIndexAsync(residency, file, ct);
             var wanted = new WantedIndex(
                 file, format, manifest.Indexed(file.Field), segment.Rows, segment.VectorsOf(file.Field, index.Metric));
-            segment.SetIndex(file.Field, await indexes.OpenAsync(SourceOf(residency), store.IsLocal, wanted, residency.OnDamage, ct));
+            if (await indexes.OpenAsync(SourceOf(residency), store.IsLocal, wanted, residency.OnDamage, ct) is not { } opened)
+            {
+                await damage.ReportObsoleteAsync(record, file, ct);
+                return false;
+            }
+
+            segment.SetIndex(file.Field, opened);
             return true;
         }
         catch (Exception e) when (e is InvalidDataException || (e is MiniMilvusException failure && SegmentStore.IsDamage(failure)))

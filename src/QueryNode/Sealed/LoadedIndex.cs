@@ -8,19 +8,11 @@ namespace MiniMilvus.QueryNode.Sealed;
 internal sealed record LoadedIndex(long IndexId, OpenedIndex Index, long Bytes, FileView? View) : IDisposable
 {
     /// <summary>The bytes that are neither mapped nor borrowed.</summary>
-    public long MemoryBytes => View is null ? 0 : Index.DerivedBytes + (View.IsMapped ? 0 : Bytes);
+    public long MemoryBytes => View is { IsMapped: false } ? Bytes : 0;
 
     /// <summary>Takes ownership of the view.</summary>
-    public static LoadedIndex Of(long indexId, OpenedIndex index, FileView view)
-    {
-        if (!index.IsInPlace)
-        {
-            view.Dispose();
-            view = FileView.Of(ReadOnlyMemory<byte>.Empty);
-        }
-
-        return new LoadedIndex(indexId, index, index.Dense?.MemoryBytes ?? view.Bytes.Length, view);
-    }
+    public static LoadedIndex Of(long indexId, OpenedIndex index, FileView view) =>
+        new(indexId, index, index.Dense?.MemoryBytes ?? view.Bytes.Length, view);
 
     public void Dispose()
     {

@@ -121,7 +121,7 @@ internal sealed class VectorSearch(
     // Under a deferred filter, the hits may be the last rows of the heap, so the beam must reach well beyond it.
     private IndexSearch SearchFor(int k) => new(k, Math.Max(_rechecks ? 3 * k : k, Ef))
     {
-        Options = _request.Options.RefineK > 0 ? _request.Options : _request.Options with { RefineK = node.Options.RefineKDefault },
+        Options = _request.Options,
         Farthest = _request.Options.Radius is { } radius ? _space.DistanceOfScore(radius) : float.PositiveInfinity,
         Path = node.Options.SearchPath,
     };

@@ -25,7 +25,7 @@ internal static class QueryWire
             Collection = r.Collection.Value, VectorField = r.VectorField.Value, Metric = (int)r.Metric, TopK = r.TopK,
                 Queries = Floats(r.Queries.Span),
             QueryCount = r.QueryCount, Guarantee = r.Guarantee.Value, IsExact = r.IsExact, SchemaVersion = r.SchemaVersion,
-            Ef = r.Options.Ef, RefineK = r.Options.RefineK, Probes = r.Options.Probes, IgnoreGrowing = r.Options.IgnoreGrowing,
+            Ef = r.Options.Ef, Probes = r.Options.Probes, IgnoreGrowing = r.Options.IgnoreGrowing,
             IsPage = r.Options.IsPage, IsByElement = r.Options.IsByElement,
             CountsTerms = r.CountsTerms, Statistics = ToWire(r.Statistics), User = r.Options.User ?? "",
         };
@@ -96,7 +96,6 @@ internal static class QueryWire
         User = r.User.Length > 0 ? r.User : null,
         Ef = r.Ef,
         Probes = r.Probes,
-        RefineK = r.RefineK,
         Radius = r.HasRadius ? r.Radius : null,
         RangeFilter = r.HasRangeFilter ? r.RangeFilter : null,
         IgnoreGrowing = r.IgnoreGrowing,

@@ -76,11 +76,11 @@ public sealed class SegmentFileTests
             HnswGraph graph;
             try
             {
-                graph = HnswGraph.Read(IndexFile.Decode(bytes, 5, "index/x.idx").Span, source);
+                graph = HnswGraph.ReadBegun(IndexFile.Decode(bytes, 5, "index/x.idx").Span, source);
             }
             catch (InvalidDataException e)
             {
-                throw Core.Errors.MiniMilvusException.Corrupted($"index/x.idx: {e.Message}", e); // as the sealed loader does
+                throw Core.Errors.MiniMilvusException.Corrupted($"index/x.idx: {e.Message}", e);
             }
 
             var stats = default(SearchStats);
@@ -95,7 +95,7 @@ public sealed class SegmentFileTests
         }) { Reseal = Reseal });
     }
 
-    [Theory, InlineData("graph"), InlineData("int8"), InlineData("codes"), InlineData("lists")]
+    [Theory, InlineData("graph"), InlineData("codes"), InlineData("lists")]
     public async Task A_damaged_file_of_a_sealed_index_is_refused_or_safe_to_search(string kind)
     {
         var dimension = kind == "codes" ? 64 : 4;
@@ -122,7 +122,7 @@ public sealed class SegmentFileTests
                 var stats = default(SearchStats);
                 var neighbors = new Neighbor[5];
                 var count = index.Search(values.AsSpan(10 * dimension, dimension),
-                    new IndexSearch(5, 10) { Path = SearchPath.Walk, Options = new() { RefineK = 2 } }, pool, neighbors, ref stats);
+                    new IndexSearch(5, 10) { Path = SearchPath.Walk }, pool, neighbors, ref stats);
                 var found = neighbors[..count].Select(n => n.Key).ToArray();
                 Assert.Equal(5, count);
                 Assert.All(found, row => Assert.InRange(row, 0, 119));
@@ -132,7 +132,7 @@ public sealed class SegmentFileTests
             }
             catch (InvalidDataException e)
             {
-                throw Core.Errors.MiniMilvusException.Corrupted($"index/x.idx: {e.Message}", e); // as the sealed loader does
+                throw Core.Errors.MiniMilvusException.Corrupted($"index/x.idx: {e.Message}", e);
             }
         }) { Reseal = Reseal });
     }
@@ -226,7 +226,7 @@ public sealed class SegmentFileTests
         {
             "lists" => await ListsBuilder.BuildAsync(source, new IvfOptions { Lists = m, Seed = seed }, new Inline(), 1, default),
             "codes" => (await QuantizedGraphBuilder.BuildAsync(source, options, null, new Inline(), 1, default))!.Value,
-            _ => HnswGraph.Build(source, options, default).Seal(kind == "int8"),
+            _ => HnswGraph.Build(source, options, default).Seal(),
         };
         return IndexFile.Encode(5, s_indexed, content).ToArray();
     }

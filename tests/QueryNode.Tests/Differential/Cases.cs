@@ -49,18 +49,17 @@ internal static class Cases
     {
         ["ef"] = (r => r with { Options = r.Options with { Ef = 512 } },
         [
-            State.GrowingGraph, State.InterimGraph, State.Graph, State.LegacyGraph, State.Int8Graph, State.QuantizedGraph, State.Resident,
+            State.GrowingGraph, State.InterimGraph, State.Graph, State.QuantizedGraph, State.Resident,
             State.ColdIndex, State.Forked,
         ]),
         ["probes"] = (r => r with { Options = r.Options with { Probes = 2 } }, [State.Lists]),
         ["many probes"] = (r => r with { Options = r.Options with { Probes = 127 } }, [State.Lists, State.ColdLists]),
-        ["refine k"] = (r => r with { Options = r.Options with { RefineK = 8 } }, [State.Int8Graph]),
     };
 
     private static ImmutableArray<FieldId> AllFields => [FieldId.Timestamp, .. Dataset.Schema.Fields.Select(f => f.Id).Reverse()];
 
     public static SearchRequest LeastEffort(SearchRequest request) =>
-        request with { Options = request.Options with { Ef = 1, Probes = 1, RefineK = 1 } };
+        request with { Options = request.Options with { Ef = 1, Probes = 1 } };
 
     public static IEnumerable<(string Name, SearchRequest Request)> Searches(SearchRequest r)
     {
@@ -162,6 +161,6 @@ internal static class Cases
     {
         Collection = World.Collection, Channels = Channels, Guarantee = At(Dataset.LastSecond), OutputFields = [Dataset.Serial],
         VectorField = field, Metric = metric, TopK = 12, Queries = default, QueryCount = 0,
-        Options = new() { IsByElement = isByElement, Ef = 512, Probes = 64, RefineK = 64 },
+        Options = new() { IsByElement = isByElement, Ef = 512, Probes = 64 },
     }, 1);
 }

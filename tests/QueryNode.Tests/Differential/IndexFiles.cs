@@ -52,17 +52,9 @@ internal static class IndexFiles
             (_, State.Lists) => await ListsBuilder.BuildAsync(Source(), new IvfOptions(), pool, 1, default),
             (_, State.QuantizedGraph) =>
                 Assert.NotNull(await QuantizedGraphBuilder.BuildAsync(Source(), new HnswOptions(), null, pool, 1, default)),
-            (_, State.LegacyGraph) => Legacy(),
-            _ => HnswGraph.Build(Source(), new HnswOptions(), default).Seal(format == State.Int8Graph),
+            _ => HnswGraph.Build(Source(), new HnswOptions(), default).Seal(),
         };
 
         ContiguousVectors Source() => ContiguousVectors.Of(index.Metric, column);
-
-        ReadOnlyMemory<byte> Legacy()
-        {
-            var bytes = new ArrayBufferWriter<byte>();
-            HnswGraph.Build(Source(), new HnswOptions(), default).WriteTo(bytes);
-            return bytes.WrittenMemory;
-        }
     }
 }

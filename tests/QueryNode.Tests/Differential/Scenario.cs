@@ -122,7 +122,7 @@ internal sealed class Scenario : IAsyncDisposable
             {
                 Id = t.VectorField.Value, Name = Dataset.Schema.Find(t.VectorField)!.Name, Field = t.VectorField, Metric = t.Metric,
                 IndexType = t.Queries.IsEmpty ? "SPARSE_INVERTED_INDEX"
-                    : state switch { State.Lists or State.ColdLists => "IVF_FLAT", State.Int8Graph => "HNSW_SQ", _ => "HNSW" },
+                    : state switch { State.Lists or State.ColdLists => "IVF_FLAT", _ => "HNSW" },
             }),
         ],
         SkippedFields = state == State.SkippedFields ? [World.Meta, Dataset.Product, Dataset.Terms, Dataset.Lists] : null,

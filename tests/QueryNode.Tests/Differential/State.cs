@@ -10,8 +10,6 @@ public enum State
     InterimGraph,
     Flushed,
     Graph,
-    LegacyGraph,
-    Int8Graph,
     QuantizedGraph,
     Lists,
 

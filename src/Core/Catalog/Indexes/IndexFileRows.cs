@@ -21,7 +21,7 @@ public static class IndexFileRows
         foreach (var index in collection.Indexes)
         {
             if (collection.Schema.Find(index.Field) is { Type: DataType.FloatVector } field
-                && IndexKind.Of(field, index) is { Structure: IndexStructure.Graph or IndexStructure.CodedGraph } kind)
+                && IndexKind.Of(field, index) is { Structure: IndexStructure.Graph } kind)
             {
                 rows = Math.Min(rows, MaxOf(field.Dim, kind.M ?? DefaultM));
             }

@@ -88,7 +88,7 @@ public sealed record IndexKind(IndexStructure Structure, int? M = null, int? EfC
             "FLAT" => new IndexKind(IndexStructure.Scan),
             Auto => new IndexKind(IndexStructure.Graph),
             "HNSW" => Graph(given, IndexStructure.Graph),
-            "HNSW_SQ" => Graph(given, Quantiser(given)),
+            "HNSW_SQ" => Graph(Quantized(given), IndexStructure.Graph),
             "HNSW_PQ" or "HNSW_PRQ" => Graph(given, IndexStructure.Graph),
             "IVF_FLAT" or "IVF_SQ8" => InLists(given),
             "IVF_RABITQ" => InLists(Refined(given, "sq6, sq8, fp16, bf16, fp32, flat")),
@@ -162,15 +162,12 @@ public sealed record IndexKind(IndexStructure Structure, int? M = null, int? EfC
             : throw IndexParams.Refused($"invalid refine type : {refine}, optional types are [{types}]");
     }
 
-    private static IndexStructure Quantiser(IndexParams given)
+    private static IndexParams Quantized(IndexParams given)
     {
         Refined(given, "sq4u, sq6, sq8, fp16, bf16, fp32, flat");
-        return given.Text("sq_type")?.ToUpperInvariant() switch
-        {
-            null or "SQ8" or "SQ6" or "SQ4U" => IndexStructure.CodedGraph,
-            "BF16" or "FP16" => IndexStructure.Graph,
-            _ => throw IndexParams.Refused("invalid scalar quantizer type"),
-        };
+        return given.Text("sq_type")?.ToUpperInvariant() is null or "SQ8" or "SQ6" or "SQ4U" or "BF16" or "FP16"
+            ? given
+            : throw IndexParams.Refused("invalid scalar quantizer type");
     }
 
     private static MiniMilvusException Unknown(string type) =>

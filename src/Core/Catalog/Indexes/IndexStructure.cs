@@ -7,8 +7,6 @@ public enum IndexStructure
     Scan,
     /// <summary>An HNSW graph over the vectors.</summary>
     Graph,
-    /// <summary>An HNSW graph over int8 codes, re-ranked by the vectors.</summary>
-    CodedGraph,
     /// <summary>Inverted lists of vectors.</summary>
     Lists,
 }

@@ -35,8 +35,8 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
         {
             (Vector128<ushort> lowCode, Vector128<ushort> highCode) = Vector128.Widen(Vector128.Load(code + i));
             (Vector128<short> lowQuery, Vector128<short> highQuery) = Vector128.Widen(Vector128.Load(query + i));
-            first = CodeSums.AddProducts(first, lowCode.AsInt16(), lowQuery);
-            second = CodeSums.AddProducts(second, highCode.AsInt16(), highQuery);
+            first = AddProducts(first, lowCode.AsInt16(), lowQuery);
+            second = AddProducts(second, highCode.AsInt16(), highQuery);
         }
 
         return Vector128.Sum(first + second);
@@ -101,7 +101,7 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
             Vector128<ulong> bits = Vector128.Create(*words, *words >> 1);
             Vector128<short> pairs = MaskedPairs(bits, query) + MaskedPairs(bits >> 2, query + 16)
                 + (MaskedPairs(bits >> 4, query + 32) + MaskedPairs(bits >> 6, query + 48));
-            sum = CodeSums.AddProducts(sum, pairs, Vector128<short>.One);
+            sum = AddProducts(sum, pairs, Vector128<short>.One);
         }
 
         return Vector128.Sum(sum);
@@ -139,5 +139,15 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
             (Vector128.ConvertToSingle(sums.AsInt32()) * Vector128.Create(table.Step)) + Vector128.Create(table.Offset);
         Vector128<float> distances = Vector128.Load(first) + (Vector128.Load(first + SignBlock.GroupRows) * signDot);
         return Vector128.LessThan(distances, Vector128.Create(limit)).ExtractMostSignificantBits();
+    }
+
+    /// <summary>Adds eight products to a sum. Which lane receives which product depends on the processor.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<int> AddProducts(Vector128<int> sum, Vector128<short> a, Vector128<short> b)
+    {
+        if (Sse2.IsSupported) return sum + Sse2.MultiplyAddAdjacent(a, b);
+        return AdvSimd.IsSupported
+            ? AdvSimd.MultiplyWideningUpperAndAdd(AdvSimd.MultiplyWideningLowerAndAdd(sum, a.GetLower(), b.GetLower()), a, b)
+            : sum + (Vector128.WidenLower(a) * Vector128.WidenLower(b)) + (Vector128.WidenUpper(a) * Vector128.WidenUpper(b));
     }
 }
