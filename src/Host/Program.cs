@@ -4,6 +4,7 @@ using MiniMilvus.Host.Cli;
 if (args is [] or ["run", ..] or [['-', ..], ..])
 {
     Gen0Size.Enlarge(); // The other verbs end soon.
+    WarmUp.BeginWithCatalog();
 }
 
 return await CommandLine.RunAsync(args);

@@ -35,6 +35,15 @@ internal sealed class WarmUp : IAsyncDisposable
             roles.HasFlag(Roles.QueryNode) ? _thread.RunAsync(() => Search(default), default) : Task.CompletedTask);
     }
 
+    /// <summary>The catalog needs no settings, so a program can begin with it while it reads them.</summary>
+    public static void BeginWithCatalog()
+    {
+        if (RuntimeFeature.IsDynamicCodeCompiled)
+        {
+            new Thread(() => ReadCatalog()) { IsBackground = true, Name = "warm-up" }.Start();
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         using (_thread)
