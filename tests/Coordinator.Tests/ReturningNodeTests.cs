@@ -87,6 +87,19 @@ public sealed class ReturningNodeTests
         Assert.Empty((await SnapshotAsync(world)).Sessions);
     }
 
+    [Fact]
+    public async Task Session_of_a_node_below_the_oldest_version_ends_when_the_coordinator_starts()
+    {
+        using var world = new World();
+        var role = await world.StartAsync();
+        await role.RegisterAsync(NodeSession.QueryNode, "too old", null, ProtocolVersion.Oldest - 1, world.Stop);
+        var supported = await role.RegisterAsync(NodeSession.QueryNode, "supported", null, ProtocolVersion.Oldest, world.Stop);
+
+        await world.StartAsync();
+
+        Assert.Equal([supported], (await SnapshotAsync(world)).Sessions.Keys);
+    }
+
     /// <summary>Nobody connects to a data node, so on each machine it may listen on loopback, and at the same port.</summary>
     [Fact]
     public async Task Data_nodes_of_several_machines_may_have_the_same_address()

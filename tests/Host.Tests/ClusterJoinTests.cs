@@ -144,18 +144,38 @@ public sealed class ClusterJoinTests(SecuredCoordinator coordinator) : IClassFix
 
             using var connections = Connections.ToRoles("");
             var invoker = connections.Connect(plain.RoleAddress);
-            var old = """{"id":"here","isPlaced":true,"version":1}"""u8.ToArray();
-            await new RemoteMetaStore(invoker).TransactAsync([], [new MetaOperation.Put(DeploymentMark.MetaKey, old)], default);
-            var field = new FieldSchema { Id = new(101), Name = "f", Type = DataType.VarChar, AnalyzerVersion = 2 };
+            await SetClusterVersionAsync(invoker, 7);
+            var field = new FieldSchema { Id = new(101), Name = "f", Type = DataType.VarChar, AnalyzerVersion = 4 };
             var remote = new RemoteCoordinator(invoker, TimeProvider.System, _ => { }, NullLogger.Instance);
             e = await Assert.ThrowsAsync<MiniMilvusException>(() => remote.ExecuteAsync(new AddField("d", "c", field), default).AsTask());
-            Assert.Contains("expected cluster version 2, found 1", e.Message);
+            Assert.Contains("expected cluster version 8, found 7", e.Message);
             Assert.Null(e.InnerException); // The node checks before it calls, because the coordinator may be older.
 
             var json = System.Text.Json.JsonSerializer.Serialize(new AddField("d", "c", field), CatalogJson.Default.DdlCommand);
             var request = new ExecuteRequest { Command = ByteString.CopyFromUtf8(json) };
             var client = new CoordinatorService.CoordinatorServiceClient(invoker);
             Assert.Equal(e.Message, (await Assert.ThrowsAsync<RpcException>(async () => await client.ExecuteAsync(request))).Status.Detail);
+        }
+
+        folder.Delete();
+    }
+
+    [Fact]
+    public async Task Node_does_not_join_a_cluster_below_the_oldest_version()
+    {
+        var folder = new TemporaryFolder();
+        var options = new HostOptions { Roles = Roles.Coordinator, DataFolder = folder.Path, GrpcPort = 0, HttpPort = 0 };
+        await using (var server = await MiniMilvusServer.StartAsync(options with { LogToConsole = false }, default))
+        {
+            using var connections = Connections.ToRoles("");
+            var invoker = connections.Connect(server.RoleAddress);
+            await SetClusterVersionAsync(invoker, 7);
+            Assert.Equal("here", await ClusterJoin.RunAsync(invoker, TimeProvider.System, default));
+
+            await SetClusterVersionAsync(invoker, 6);
+            var e = await Assert.ThrowsAsync<MiniMilvusException>(() => ClusterJoin.RunAsync(invoker, TimeProvider.System, default));
+            Assert.Equal(ErrorKind.Invalid, e.Kind);
+            Assert.StartsWith("expected cluster version 7 or later, found 6", e.Message);
         }
 
         folder.Delete();
@@ -169,6 +189,12 @@ public sealed class ClusterJoinTests(SecuredCoordinator coordinator) : IClassFix
     {
         var e = Assert.Throws<MiniMilvusException>(() => Settings.Of([new(key, value), new("CoordinatorAddress", "host:1")], "test"));
         Assert.StartsWith($"setting {key} (test): expected {expected}", e.Message);
+    }
+
+    private static async Task SetClusterVersionAsync(CallInvoker invoker, int version)
+    {
+        var mark = new DeploymentMark.Mark("here", IsPlaced: true, version).Encode();
+        await new RemoteMetaStore(invoker).TransactAsync([], [new MetaOperation.Put(DeploymentMark.MetaKey, mark)], default);
     }
 
     private async Task AssertRejectedAsync(HostOptions node, string reason, ErrorKind kind = ErrorKind.Invalid)

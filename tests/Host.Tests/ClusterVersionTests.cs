@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -12,6 +11,7 @@ using MiniMilvus.Host.Wiring;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
 using MiniMilvus.Transport;
 using MiniMilvus.Woodpecker.Quorum;
 
@@ -35,7 +35,7 @@ public sealed class ClusterVersionTests : IDisposable
         var running = version.RunAsync(default);
         await AssertStaysAsync(s_delay - s_second); // Older nodes may still be reconnecting to a new coordinator.
         var stream = new TaskCompletionSource();
-        var older = CallAsync(version, protocol: null, stream.Task);
+        var older = CallAsync(version, "7", stream.Task);
         await AssertStaysAsync(3 * s_delay);
         stream.SetResult();
         Assert.Equal("served", await older);
@@ -60,14 +60,40 @@ public sealed class ClusterVersionTests : IDisposable
                 Assert.False(running.IsCompleted);
             }
 
-            Assert.Equal(1, await DeploymentMark.FindVersionAsync(_meta, default));
+            Assert.Equal(7, await DeploymentMark.FindVersionAsync(_meta, default));
         }
+    }
+
+    /// <summary>The mark also stops an older standby, which reads it when it takes over.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(6)]
+    public async Task Coordinator_stores_the_oldest_version_before_it_serves(int stored)
+    {
+        var version = await OpenAsync(Roles.Coordinator, stored);
+
+        Assert.Equal(7, await DeploymentMark.FindVersionAsync(_meta, default));
+        Assert.Contains("expected protocol version 7 or later, found 1; upgrade this process", await CallAsync(version, protocol: null));
+        Assert.Contains("expected protocol version 7 or later, found 6; upgrade this process", await CallAsync(version, "6"));
+        Assert.Equal("served", await CallAsync(version, "7"));
+    }
+
+    [Fact]
+    public async Task Deployment_without_a_mark_admits_no_older_process()
+    {
+        await DeploymentMark.RequireAsync(_meta, new MemoryObjectStore(), "here", "id", _ => new(false), default);
+
+        var options = new HostOptions { Roles = Roles.Coordinator };
+        var version = await ClusterVersion.OpenAsync(options, _meta, Stores(), _time, NullLogger.Instance, default);
+
+        Assert.Equal(8, await DeploymentMark.FindVersionAsync(_meta, default));
+        Assert.Contains("expected protocol version 8 or later, found 1", await CallAsync(version, protocol: null));
     }
 
     [Theory]
     [InlineData("other", "", 8)]
-    [InlineData("sessions/7", OldSession, 1)]
-    [InlineData("woodpecker/stores/a", OldStore, 1)]
+    [InlineData("sessions/7", OldSession, 7)]
+    [InlineData("woodpecker/stores/a", OldStore, 7)]
     public async Task Single_server_raises_the_version_at_startup_unless_it_knows_of_other_processes(string key, string value, int expected)
     {
         await PutAsync(key, value);
@@ -84,58 +110,15 @@ public sealed class ClusterVersionTests : IDisposable
             (e.Kind, e.Message));
     }
 
-    /// <summary>A reader's position is accepted only if its session encodes to the stored bytes.</summary>
     [Fact]
-    public async Task Session_without_a_version_counts_as_version_1_and_keeps_its_bytes()
+    public async Task Analyzer_version_4_is_rejected_until_the_cluster_version_rises()
     {
-        await PutAsync("sessions/7", OldSession);
-        var session = CatalogCodec.Session((await _meta.GetAsync("sessions/7", default))!);
-        Assert.Equal(1, session.Version);
-        Assert.Equal(OldSession, Encoding.UTF8.GetString(CatalogCodec.Encode(session with { Protocol = 1 }).Span));
-    }
-
-    [Fact]
-    public async Task New_formats_are_rejected_until_the_cluster_version_rises()
-    {
-        var text = new FieldSchema { Id = new(101), Name = "f", Type = DataType.VarChar, AnalyzerVersion = 1 };
-        var none = ImmutableSortedDictionary<string, string>.Empty;
-        (DdlCommand Command, string Format)[] gated =
-        [
-            (Create(text with { DeclaredType = DataType.Geometry }), "field 'f' of type Geometry"),
-            (new AddField("d", "c", text with { DeclaredType = DataType.Timestamptz }), "field 'f' of type Timestamptz"),
-            (new AlterField("d", "c", text with { AnalyzerVersion = 2 }), "field 'f' with analyzer_version 2"),
-            (new CreateIndex("d", "c", "f", "", none.Add("params", """{"index_type":"ngram"}""")), "index type NGRAM"),
-            (new CreateSnapshot("d", "c", "s", ""), "snapshots and forks"), // F7: an older data node would delete shared files.
-            (new RestoreSnapshot("d", "c", "", "d", "f", default, null), "snapshots and forks"),
-            (new AlterCollection("d", "c", none.Add(RetentionPeriod.Property, "60"), []), $"property {RetentionPeriod.Property}"),
-        ];
-        await OpenAsync(Roles.Coordinator);
-        await FormatGate.RequireAsync(_meta, Create(text), default);
-        await FormatGate.RequireAsync(_meta, new CreateIndex("d", "c", "f", "", none.Add("index_type", "HNSW")), default);
-        foreach (var (command, format) in gated)
-        {
-            var e = await Assert.ThrowsAsync<MiniMilvusException>(async () => await FormatGate.RequireAsync(_meta, command, default));
-            Assert.StartsWith($"{format}: expected cluster version 2, found 1", e.Message);
-        }
-
-        await DeploymentMark.RaiseVersionAsync(_meta, default);
-        await Assert.AllAsync(gated, async g => await FormatGate.RequireAsync(_meta, g.Command, default));
-
-        CreateCollection Create(FieldSchema field) => new("d", new() { Name = "c", Fields = [field] }, 1, default, none);
-    }
-
-    [Theory]
-    [InlineData(3, 3)]
-    [InlineData(4, 8)]
-    public async Task Analyzer_version_requires_its_cluster_version(int analyzer, int cluster)
-    {
-        await OpenAsync(Roles.Coordinator, stored: cluster - 1);
-        await AddAsync(analyzer - 1);
-        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => AddAsync(analyzer));
-        Assert.StartsWith(
-            $"field 'f' with analyzer_version {analyzer}: expected cluster version {cluster}, found {cluster - 1}", e.Message);
-        await DeploymentMark.RaiseVersionAsync(_meta, default);
-        await AddAsync(analyzer);
+        await OpenAsync(Roles.Coordinator, stored: 7);
+        await AddAsync(3);
+        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => AddAsync(4));
+        Assert.StartsWith("field 'f' with analyzer_version 4: expected cluster version 8, found 7", e.Message);
+        await DeploymentMark.RaiseVersionAsync(_meta, 8, default);
+        await AddAsync(4);
 
         async Task AddAsync(int version) => await FormatGate.RequireAsync(_meta,
             new AddField("d", "c", new() { Id = new(101), Name = "f", Type = DataType.VarChar, AnalyzerVersion = version }), default);

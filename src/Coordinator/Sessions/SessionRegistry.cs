@@ -39,7 +39,7 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
         FirstNode = await meta.GetAsync(CatalogKeys.FirstNode, ct) is { } first ? CatalogCodec.Number(first) : 0;
         var stored = (await meta.RangeAsync(CatalogKeys.SessionPrefix, ct)).Entries
             .Select(e => (Session: CatalogCodec.Session(e), e.ModRevision)).ToList();
-        foreach (var (session, revision) in stored.Where(s => s.Session.Address.Length > 0 && s.Session.NodeId >= FirstNode))
+        foreach (var (session, revision) in stored.Where(s => MayResume(s.Session)))
         {
             (_sessions[session.NodeId], _records[session.NodeId], _revisions[session.NodeId]) = (session, session, revision);
             history.NodeInherited(session);
@@ -131,6 +131,10 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
         async ValueTask<bool> TryPutAsync() => _records.TryGetValue(nodeId, out var record) && (await meta.TransactAsync(
             [new MetaCompare.Value(CatalogKeys.Session(nodeId), CatalogCodec.Encode(record))], [put], ct)).Succeeded;
     }
+
+    /// <summary>A node that is too old may still be running. Without a session, it is sent no requests.</summary>
+    private bool MayResume(NodeSession session) =>
+        session.Address.Length > 0 && session.NodeId >= FirstNode && session.Version >= ProtocolVersion.Oldest;
 
     private async ValueTask StoreAsync(NodeSession record, CancellationToken ct)
     {

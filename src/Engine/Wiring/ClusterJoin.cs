@@ -1,5 +1,6 @@
 using System.Security.Authentication;
 using Grpc.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage;
 using MiniMilvus.Transport;
@@ -23,7 +24,9 @@ internal static class ClusterJoin
         {
             try
             {
-                return await DeploymentMark.FindIdAsync(meta, ct);
+                var mark = await DeploymentMark.FindAsync(meta, ct);
+                RequireSupported(mark?.Version);
+                return mark?.Id;
             }
             catch (MiniMilvusException e) when (e.InnerException is RpcException { Status: var status } && IsRejection(status))
             {
@@ -33,6 +36,16 @@ internal static class ClusterJoin
             {
                 await Task.Delay(s_pause, time, ct);
             }
+        }
+    }
+
+    /// <summary>Only a coordinator of an earlier release serves below the oldest version. Its nodes could not read our formats.</summary>
+    private static void RequireSupported(int? clusterVersion)
+    {
+        if (clusterVersion < ProtocolVersion.Oldest)
+        {
+            throw MiniMilvusException.Invalid($"expected cluster version {ProtocolVersion.Oldest} or later, found {clusterVersion}: "
+                + "this cluster is too old for a rolling upgrade; stop all its processes, and start them from this release");
         }
     }
 

@@ -37,17 +37,23 @@ internal sealed class ClusterVersion
         (_stored, _required, _olderSeenAt) = (version, version, time.GetTimestamp());
     }
 
-    /// <summary>A server that has all roles and knows of no other process raises the version immediately.</summary>
+    /// <summary>
+    /// Stores at least <see cref="ProtocolVersion.Oldest"/>, and must return before the coordinator serves. A server that has all roles and
+    /// knows of no other process stores the version of this release.
+    /// </summary>
     public static async Task<ClusterVersion> OpenAsync(
         HostOptions options, IMetaStore meta, ILogStores stores, TimeProvider time, ILogger logger, CancellationToken ct)
     {
-        var (cluster, stored) = (await DeploymentMark.FindIdAsync(meta, ct), await DeploymentMark.FindVersionAsync(meta, ct));
-        var version = new ClusterVersion(meta, cluster, stored ?? ProtocolVersion.Current, options.ClusterVersionDelay, time, logger);
-        if (stored < ProtocolVersion.Current && options.IsStandalone && (await stores.ListAsync(ct)).Count == 0
-            && (await meta.RangeAsync(CatalogKeys.SessionPrefix, ct)).Entries.All(e => CatalogCodec.Session(e).Address.Length == 0))
+        var mark = await DeploymentMark.FindAsync(meta, ct);
+        var stored = mark?.Version ?? ProtocolVersion.Current;
+        var version = new ClusterVersion(meta, mark?.Id, stored, options.ClusterVersionDelay, time, logger);
+        if (stored < ProtocolVersion.Current && options.IsStandalone && !await HasOtherProcessesAsync(meta, stores, ct))
         {
-            version._required = ProtocolVersion.Current;
-            await version.StoreAsync(ct);
+            await version.RaiseAsync(ProtocolVersion.Current, ct);
+        }
+        else if (stored < ProtocolVersion.Oldest)
+        {
+            await version.RaiseAsync(ProtocolVersion.Oldest, ct);
         }
 
         return version;
@@ -66,7 +72,10 @@ internal sealed class ClusterVersion
             await Task.Delay(s_checkInterval, _time, ct);
             try
             {
-                await (TryCloseToOlder() ? StoreAsync(ct) : Task.CompletedTask);
+                if (TryCloseToOlder())
+                {
+                    await RaiseAsync(ProtocolVersion.Current, ct);
+                }
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.OutcomeUnknown)
             {
@@ -123,10 +132,19 @@ internal sealed class ClusterVersion
         }
     }
 
-    private async Task StoreAsync(CancellationToken ct)
+    private async Task RaiseAsync(int version, CancellationToken ct)
     {
-        await DeploymentMark.RaiseVersionAsync(_meta, ct);
-        _stored = ProtocolVersion.Current;
-        Log.ClusterVersionRaised(_logger, _stored);
+        lock (_lock)
+        {
+            _required = version;
+        }
+
+        await DeploymentMark.RaiseVersionAsync(_meta, version, ct);
+        _stored = version;
+        Log.ClusterVersionRaised(_logger, version);
     }
+
+    private static async Task<bool> HasOtherProcessesAsync(IMetaStore meta, ILogStores stores, CancellationToken ct) =>
+        (await stores.ListAsync(ct)).Count > 0
+        || (await meta.RangeAsync(CatalogKeys.SessionPrefix, ct)).Entries.Any(e => CatalogCodec.Session(e).Address.Length > 0);
 }

@@ -31,9 +31,9 @@ public sealed record NodeSession(long NodeId, string Role, string Address)
     [JsonIgnore]
     public bool AcceptsWork => !IsLeaving && Exclusion is null;
 
-    /// <summary>The stored form of <see cref="Version"/>. It is null for version 1, whose records must encode to the same bytes.</summary>
+    /// <summary>The stored form of <see cref="Version"/>. Records of version 1 lack it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public int? Protocol { get; init => field = value > ProtocolVersion.First ? value : null; }
+    public int? Protocol { get; init; }
 
     /// <summary>The node's <see cref="ProtocolVersion"/>.</summary>
     [JsonIgnore]

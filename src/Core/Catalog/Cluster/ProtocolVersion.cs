@@ -30,6 +30,9 @@ public static class ProtocolVersion
     /// <summary>Adds iterator tokens that keep the metric and the BM25 statistics of their first page.</summary>
     internal const int Seventh = 7;
 
+    /// <summary>The oldest version that may run beside this release: that of release 0.8.0. Its formats are always written.</summary>
+    public const int Oldest = 7;
+
     /// <summary>
     /// Adds upserts with a replace filter, and analyzer version 4. It also excludes the proxies whose inserts do not replace rows.
     /// </summary>
