@@ -71,17 +71,16 @@ public sealed class DataNodeRole : IDisposable
             objects, new Retry(time, options.RetryDelayMin, options.RetryDelayMax, FileAttemptsMax) { Failed = _retry.Failed });
         var slots = new MemoryQuota(options.FlushConcurrency); // Used as a semaphore: one unit per running flush.
         var replay = new SegmentReplay(logReader, _retry);
-        var small = new SmallSegments(catalog, _retry, options);
         var evicted = new EvictedRows(replay, memory, options.BufferBytesMax / 4, _log);
         var flusher = new SegmentFlusher(
-            catalog, files, flushing, small, replay, evicted, _live, _budget, slots, _retry, time, stations, _metrics, _log);
+            catalog, files, flushing, replay, evicted, _live, _budget, slots, _retry, time, stations, _metrics, _log, options);
         var deletes = new DeleteFlusher(files, flushing, replay, _live, time, _metrics, _log);
         _context = new NodeContext(
             logReader, catalog, flusher, deletes, seals, _budget, memory, _retry, time, stations, _metrics, _log, options);
         _indexBuild = new IndexBuildJob(catalog, files, graphs, compute, _live, memory, _retry, time, stations, _metrics, _log, options);
         _compute = compute;
         _gate = new LoadGate(_budget, options, time);
-        _compaction = new CompactionJob(files, compute, _live, _gate, small, memory, time, stations, _metrics, _log);
+        _compaction = new CompactionJob(files, compute, _live, _gate, memory, time, stations, _metrics, _log, options);
     }
 
     /// <summary>Peak buffer usage. It may slightly exceed <see cref="DataNodeOptions.BufferBytesMax"/>.</summary>

@@ -39,7 +39,6 @@ internal static class ProxyServices
         var guard = new KeyGuard(streaming, given.Catalog, timestamps, keyReader, rowRouter, given.Files, options, time);
         var matcher = new FilterMatcher(catalog, timestamps, retriever, keyReader, options);
         var (keys, locks) = (new KeyGenerator(coordinator, given.ReadDeploymentId), new RowLocks(options, time));
-        var idempotency = new IdempotencyKeys(given.ReadClusterVersion);
         var schemas = new SchemaValidator(options);
         var properties = new PropertyRules(given.Loggers.CreateLogger<PropertyRules>());
         var analyzers = new AnalyzerRules(given.ReadClusterVersion);
@@ -49,10 +48,9 @@ internal static class ProxyServices
             new RpcGuard(given.Catalog, time, metrics, given.Stations, given.Loggers.CreateLogger<MilvusGrpcService>()),
             catalogGuard,
             new DatabaseRestrictions(given.Catalog),
-            idempotency,
             (database, request, key, convert, mayRepeatIn) =>
                 new WriteCall(database, request, key, convert, mayRepeatIn, given.Access.FormerOwners, streaming),
-            new SystemHandler(coordinator, catalog, idempotency, options, given.MeasureProcess, given.FindProblem),
+            new SystemHandler(coordinator, catalog, options, given.MeasureProcess, given.FindProblem),
             new CollectionHandler(catalog, schemas, analyzers, properties, options),
             new FieldHandler(catalog, schemas, analyzers),
             new FunctionHandler(catalog),
@@ -73,7 +71,7 @@ internal static class ProxyServices
                 new Replacement(catalog, matcher, rowRouter, writer, locks, given.ReadClusterVersion, time),
                 metrics, given.Stations),
             new DeleteHandler(catalog, coordinator, matcher, rowRouter, writer, optimisticWriter, locks, metrics),
-            new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.ReadClusterVersion, options),
+            new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new QueryHandler(catalog, catalogGuard, timestamps, retriever, options),
             new AnalyzerHandler(catalog, analyzers),
@@ -104,6 +102,6 @@ internal static class ProxyServices
             given.Loggers.CreateLogger<ImportRunner>());
     }
 
-    private static RowRouter CreateRouter(ProxyDependencies given) => new(given.Options, new VectorNarrower(given.ReadClusterVersion),
-        new TokenForwarder(given.ReadClusterVersion, given.Options.RequestBytesMax, given.LogEntryBytesMax));
+    private static RowRouter CreateRouter(ProxyDependencies given) =>
+        new(given.Options, new TokenForwarder(given.ReadClusterVersion, given.Options.RequestBytesMax, given.LogEntryBytesMax));
 }

@@ -10,7 +10,7 @@ namespace MiniMilvus.Segments;
 /// One column as a file (docs/formats/column.md): header of 96 bytes (magic "MMCOLUMN", format version, column bytes), the column as
 /// <see cref="ColumnCodec"/> writes it, footer of 16 bytes with a masked CRC32C of everything before. The header's size makes vectors begin
 /// at a multiple of 64 bytes, so that they are scanned where they are mapped. Version 1 had a header of 64 bytes and is still read. Only
-/// narrow vectors are written in version 3, which requires cluster version 2.
+/// narrow vectors are written in version 3.
 /// </summary>
 public static class ColumnFile
 {

@@ -24,7 +24,7 @@ public sealed record EncodedColumn(FieldId Field, DataType Type, int Rows, ReadO
     /// <summary>Encodes ranges of vectors or variable-length values in place. The file equals that of the concatenated rows.</summary>
     public static EncodedColumn Gather(IReadOnlyList<RowRange> ranges)
     {
-        // Floats from before cluster version 2 are narrowed if any part is narrow: that part shows that the version allows it.
+        // Floats from before cluster version 2 are narrowed if any part is narrow.
         var first = ranges.Select(range => range.Column).OfType<NarrowVectorColumn>().FirstOrDefault() ?? ranges[0].Column;
         var rows = ranges.Sum(range => range.Count);
         var valid = ranges.Any(range => range.Column.Valid is not null) ? new bool[rows] : null;

@@ -11,6 +11,6 @@ public sealed record SegmentOrigin(
     /// <summary>Of a compaction's output.</summary>
     public CompactionTrace? Compaction { get; init; }
 
-    /// <summary>Whether the columns are stored in the manifest's object if they are small enough. Requires cluster version 5.</summary>
+    /// <summary>Whether the columns are stored in the manifest's object if they are small enough.</summary>
     public bool MayBeSmall { get; init; }
 }

@@ -114,16 +114,6 @@ public sealed class NodeHealthTests : IDisposable
         Assert.False(await TakesOverAsync("s1"));
     }
 
-    [Fact]
-    public async Task No_node_is_excluded_while_its_role_has_an_older_node()
-    {
-        await StartAsync();
-        await _role.RegisterAsync(NodeSession.DataNode, "d3", null, ProtocolVersion.Third, _world.Stop);
-        await RunAsync(10, "d1>b q1>b");
-
-        Assert.Equal("q1", await ExcludedAsync());
-    }
-
     [Theory]
     [InlineData("s1>c", "")]
     [InlineData("c>s1", "")]

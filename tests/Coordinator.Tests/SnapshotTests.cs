@@ -140,17 +140,6 @@ public sealed class SnapshotTests
         await world.CompactAsync(input, purgedUntil: await world.NowAsync());
         await RejectedAsync(at, "compaction");
 
-        // F7: a data node of that version would not retain the rows.
-        var mark = """{"version":2,"id":"old","isPlaced":true}"""u8.ToArray();
-        await world.World.Meta.TransactAsync([], [new MetaOperation.Put(Storage.DeploymentMark.MetaKey, mark)], default);
-        await world.ExecuteAsync(new CreatePartition("default", "c", "p"));
-        foreach (var discard in new DdlCommand[] { new DropPartition("default", "c", "p"), new TruncateCollection("default", "c") })
-        {
-            at = await world.NowAsync();
-            await world.ExecuteAsync(discard);
-            await RejectedAsync(at, "truncated");
-        }
-
         async Task RejectedAsync(Timestamp time, string reason)
         {
             Assert.Contains(reason, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("f", at: time))).Message);

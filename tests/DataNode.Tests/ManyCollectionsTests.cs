@@ -74,20 +74,19 @@ public sealed class ManyCollectionsTests
         Assert.Equal((world.Log.End, false), (replayed.CheckpointOf(shard)!.Position, replayed.CheckpointOf(shard)!.FollowsLog));
     }
 
+    /// <summary>Releases up to 0.5.0 stored a checkpoint for every shard, and none for the log.</summary>
     [Fact]
-    public async Task Every_shard_keeps_its_own_checkpoint_until_the_cluster_version_rises()
+    public async Task Stored_checkpoints_of_idle_shards_are_replaced_by_that_of_the_log()
     {
         await using var world = new World();
-        world.Options = world.Options with { SmallSegmentRows = 1024 };
-        await world.SetVersionAsync(ProtocolVersion.Fourth);
-        await using var node = world.Start();
         var shards = await CreateAsync(world, 3);
-        Assert.False((await FlushAsync(world, shards[0])).IsSmall);
-        var before = await world.UntilAsync(s => s.StoredCheckpoints.Values.Count(c => c.Position == world.Log.End) == 3);
-        Assert.Empty(before.LogCheckpoints);
+        foreach (var shard in shards)
+        {
+            var checkpoint = new ChannelCheckpoint(shard, world.Log.End, world.Log.LastTick, default);
+            await world.Coordinator.PutAsync(CatalogKeys.Checkpoint(shard), CatalogCodec.Encode(checkpoint));
+        }
 
-        await world.SetVersionAsync(ProtocolVersion.Fifth);
-        Assert.True((await FlushAsync(world, shards[0])).IsSmall);
+        await using var node = world.Start();
         await FlushAsync(world, shards[0]);
 
         var after = await world.UntilAsync(s => s.StoredCheckpoints.IsEmpty && s.CheckpointOf(shards[1])!.Position == world.Log.End);

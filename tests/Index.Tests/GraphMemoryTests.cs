@@ -96,12 +96,16 @@ public sealed class GraphMemoryTests
     [Theory, InlineData(false), InlineData(true)]
     public async Task Sealing_yields_the_same_file_repeatedly_without_holding_a_copy(bool isQuantized)
     {
-        var build = new IndexBuild(null!, new IndexKind(IndexStructure.Graph, EfConstruction: 16), new CancellingPool(long.MaxValue), 1)
+        var kind = new IndexKind(IndexStructure.Graph, EfConstruction: 16);
+        var vectors = Data.Flat(MetricType.Cosine, 4096, Data.Uniform(1, 301, 4096));
+        HnswGraph? fullPrecision = null;
+        var build = new IndexBuild(null!, kind, new CancellingPool(long.MaxValue), 1)
         {
-            Vectors = Data.Flat(MetricType.Cosine, 4096, Data.Uniform(1, 301, 4096)),
-            HasOlderReaders = !isQuantized,
+            Vectors = vectors,
+            FindLinksAsync = _ => new(new ReusableLinks(fullPrecision = isQuantized ? null : new HnswGraph(vectors, HnswOptions.Of(kind)))),
         };
         ReadOnlyMemory<byte> expected = (await IndexBuild.GraphAsync(build, default)).Content;
+        fullPrecision?.Free();
         long heap = GC.GetTotalMemory(forceFullCollection: true);
 
         BuiltIndex built = await IndexBuild.GraphAsync(build with { DisposesResult = true }, default);

@@ -63,22 +63,6 @@ public sealed class IndexFormatTests
     [InlineData(DataType.FloatVector, "FLAT"), InlineData(DataType.BinaryVector, "BIN_IVF_FLAT"), InlineData(DataType.VarChar, "INVERTED")]
     public void Flat_binary_and_scalar_indexes_have_no_file(DataType field, string type) => Assert.Null(FormatOf(field, type));
 
-    [Fact]
-    public async Task Graph_has_a_released_format_while_older_processes_may_read_it()
-    {
-        var field = new FieldSchema { Id = new(101), Name = "v", Type = DataType.FloatVector, Dim = 32 };
-        var kind = IndexKind.Of(field, new() { Id = 1, Name = "v", Field = field.Id, IndexType = "HNSW", Metric = MetricType.L2 });
-        float[] values = Data.Uniform(1, 100, field.Dim);
-        var build = new IndexBuild(new FloatVectorColumn(field.Id, field.Dim, values), kind, new Threads(), 1)
-        {
-            Vectors = Data.Flat(MetricType.L2, field.Dim, values),
-        };
-
-        Assert.False((await IndexFormat.Graph.BuildAsync(build, default)).Content.Span.StartsWith(GraphLayout.Magic));
-        build = build with { HasOlderReaders = true };
-        Assert.True((await IndexFormat.Graph.BuildAsync(build, default)).Content.Span.StartsWith(GraphLayout.Magic));
-    }
-
     [Theory, InlineData("graph-1.bin", false), InlineData("graph-2-64.bin", true), InlineData("graph-3.bin", false)]
     public void Only_graphs_that_cannot_be_read_are_obsolete(string file, bool isObsolete) =>
         Assert.Equal(isObsolete, OpenedIndex.IsObsolete(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Golden", file))));

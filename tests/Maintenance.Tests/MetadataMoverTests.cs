@@ -180,7 +180,7 @@ public sealed class MetadataMoverTests
     private async Task CreateAsync(int keys = 1)
     {
         _world = new();
-        await PutAsync(Source, DeploymentMark.MetaKey, new DeploymentMark.Mark("ours", IsPlaced: false, ProtocolVersion.Third).Encode());
+        await PutAsync(Source, DeploymentMark.MetaKey, new DeploymentMark.Mark("ours", IsPlaced: false, Version: 3).Encode());
         Assert.Null(await _world.StartAsync(Source));
         foreach (var number in Enumerable.Range(0, keys))
         {

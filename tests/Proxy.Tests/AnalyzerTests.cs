@@ -31,8 +31,6 @@ public sealed class AnalyzerTests
     }
 
     [Theory]
-    [InlineData(2, "straße 北京")]
-    [InlineData(3, "strasse 北京")]
     [InlineData(7, "strasse 北京")]
     [InlineData(8, "strasse 北 北京 京")]
     public async Task New_field_gets_the_latest_version_that_the_cluster_allows(int clusterVersion, string tokens)

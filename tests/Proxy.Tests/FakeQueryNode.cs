@@ -29,8 +29,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
     /// <summary>False for a node of an older release.</summary>
     public bool KnowsOrder { get; set; } = true;
 
-    /// <summary>Null for a node of an older release.</summary>
-    public CorpusStatistics? Statistics { get; set; }
+    public CorpusStatistics Statistics { get; set; } = new(0, 0, []) { Weights = default };
 
     /// <summary>Makes searches approximate: whether a search misses the row with this key.</summary>
     public Func<SearchRequest, PrimaryKey, bool> Misses { get; set; } = (_, _) => false;

@@ -32,13 +32,13 @@ public sealed class FullTextTests
     }
 
     [Theory]
-    [InlineData(1, true, "search")]
-    [InlineData(2, true, "count, search with 7 documents, 50 tokens and 3 matches")]
-    [InlineData(2, false, "count, search")]
-    public async Task Statistics_are_summed_only_if_the_shards_are_on_several_new_nodes(int lastNode, bool isUpgraded, string requests)
+    [InlineData(1, "search")]
+    [InlineData(2, "count, search with 7 documents, 50 tokens and 3 matches")]
+    public async Task Statistics_are_summed_only_if_the_shards_are_on_several_nodes(int lastNode, string requests)
     {
         await using var nodes = await StartClusterAsync(lastNode);
-        (nodes[1].Statistics, nodes[2].Statistics) = (new(3, 20, [1]), isUpgraded ? new(4, 30, [2]) : null);
+        nodes[1].Statistics = new(3, 20, [1]) { Weights = default };
+        nodes[2].Statistics = new(4, 30, [2]) { Weights = default };
 
         await SearchClusterAsync(nodes);
 
@@ -47,41 +47,22 @@ public sealed class FullTextTests
             : "search")));
     }
 
-    [Theory]
-    [InlineData(5, new[] { 1, 1, 1, 1 })]
-    [InlineData(6, new[] { 2, 2 })]
-    public async Task Iterator_keeps_the_scoring_of_its_first_page_during_an_upgrade(int version, int[] shardsPerRequest)
-    {
-        await using var nodes = await StartClusterAsync(lastNode: 1);
-        nodes.World.ClusterVersion = version;
-        var token = (await SearchClusterAsync(nodes, Pair("search_iter_v2", "true"))).SearchIteratorV2Results.Token;
-        nodes.World.ClusterVersion = 6;
-
-        await SearchClusterAsync(nodes, Pair("search_iter_v2", "true"), Pair("search_iter_id", token));
-
-        Assert.Equal(shardsPerRequest, nodes[1].Searches.Select(s => s.Channels.Length));
-        Assert.Equal(version - 4, System.Buffers.Text.Base64Url.DecodeFromChars(token)[0]); // Release 0.6.0 reads only version 1.
-    }
-
     /// <summary>Q20.</summary>
-    [Theory]
-    [InlineData(6, 1100)]
-    [InlineData(7, 0)]
-    public async Task Iterator_outlasts_its_snapshot_only_if_its_token_has_the_statistics(int version, int code)
+    [Fact]
+    public async Task Iterator_outlasts_its_snapshot_with_the_statistics_in_its_token()
     {
         await using var nodes = await StartClusterAsync(lastNode: 1);
         var (node, page) = (nodes[1], Search("be"));
-        (nodes.World.ClusterVersion, node.Statistics) = (version, new(3, 20, [1]) { Weights = new(2, 0.5) });
+        node.Statistics = new(3, 20, [1]) { Weights = new(2, 0.5) };
         var token = (await SearchClusterAsync(nodes, Pair("search_iter_v2", "true"))).SearchIteratorV2Results.Token;
-        (node.Statistics, page.CollectionName) = (new(9, 90, [9]), "texts");
+        (node.Statistics, page.CollectionName) = (new(9, 90, [9]) { Weights = default }, "texts");
         node.BeforeAnswer = _ =>
             node.Searches[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "purged") : Task.CompletedTask;
         page.SearchParams.Add([Pair("search_iter_v2", "true"), Pair("search_iter_id", token)]);
 
-        Assert.Equal(code, (await nodes.World.Service.Search(page, nodes.World.Call())).Status.Code);
-        var sent = node.Searches[^1].Statistics;
-        Assert.Equal(code == 0 ? (3, 20, 1, 2) : null, sent is null ? ((long, double, long, double)?)null
-            : (sent.Documents, sent.Length, sent.DocumentFrequencies.Single(), sent.Weights!.Value.K1));
+        Ok((await nodes.World.Service.Search(page, nodes.World.Call())).Status);
+        var sent = node.Searches[^1].Statistics!;
+        Assert.Equal((3L, 20.0, 1L, 2.0), (sent.Documents, sent.Length, sent.DocumentFrequencies.Single(), sent.Weights.K1));
     }
 
     [Fact]

@@ -170,19 +170,6 @@ public sealed class IdempotencyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Keys_are_rejected_until_the_cluster_version_allows_them_and_then_read_no_metadata()
-    {
-        var versions = new Queue<int?>([1, 1, 3]);
-        var keys = new IdempotencyKeys(_ => new(versions.Dequeue()));
-        Assert.False(await keys.AreSupportedAsync(default));
-        Assert.Null(await keys.OfAsync(_world.Call(), "", default));
-        var error = await Assert.ThrowsAsync<MiniMilvusException>(async () => await keys.OfAsync(Call("k"), "", default));
-        Assert.Equal(ErrorReason.NotSupported, error.Reason);
-        Assert.True(await keys.AreSupportedAsync(default));
-        Assert.Equal("k", (await keys.OfAsync(Call("k"), "", default))!.Text);
-    }
-
-    [Fact]
     public async Task Invalid_write_with_an_unused_key_keeps_its_error()
     {
         await _world.LoadedAsync(Create("c"));
@@ -190,18 +177,17 @@ public sealed class IdempotencyTests : IAsyncLifetime
         Assert.Contains("malformed", (await _world.Service.Insert(Rows("c", 0, 1), Call("k"))).Status.Reason, StringComparison.Ordinal);
     }
 
-    /// <summary>The values are stored in receipts and must never change. Those of version 2 were computed by 81b20938.</summary>
-    [Theory]
-    [InlineData(2, "7558FB1AE5AAFE7B CA4C75DEDCC7D7BB 85D6A2656C40D7F9 C49D07BBF37498FD")]
-    [InlineData(3, "9B49016AF3F8F1A7 BEFE8B280EB492BB 755C1F8FCC49DE1D C49D07BBF37498FD")]
-    public async Task Fingerprints_follow_the_cluster_version_and_match_after_it_rises(int version, string expected)
+    /// <summary>The values are stored in receipts and must never change. The earlier ones were computed by 81b20938.</summary>
+    [Fact]
+    public async Task Fingerprints_are_stable_and_those_in_earlier_receipts_still_match()
     {
         await _world.LoadedAsync(Create("c", dynamic: true));
         FieldData[] columns = [.. Rows("c", 0, 1).FieldsData, Json("$meta", true, """{"a": [1, 0.5, true, null], "b": {"c": "d"}}""")];
-        _world.ClusterVersion = version;
         var first = await WriteAsync();
-        Assert.Equal(expected, string.Join(' ', _world.Log.Fingerprints.Select(f => $"{f:X}")));
-        _world.ClusterVersion = ProtocolVersion.Current;
+        Assert.Equal([0x9B49016AF3F8F1A7, 0xBEFE8B280EB492BB, 0x755C1F8FCC49DE1D, 0xC49D07BBF37498FD], _world.Log.Fingerprints);
+
+        _world.Log.ReplaceFingerprints([0x7558FB1AE5AAFE7B, 0xCA4C75DEDCC7D7BB, 0x85D6A2656C40D7F9, 0xC49D07BBF37498FD]);
+
         Assert.Equal(first, await WriteAsync());
 
         async Task<MutationResult[]> WriteAsync() =>

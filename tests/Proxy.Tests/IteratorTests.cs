@@ -80,14 +80,14 @@ public sealed class IteratorTests
     }
 
     [Theory]
-    [InlineData("AU0AAAAAAAAAAADAPwEqAAAAAAAAAA", 1, "42")]
-    [InlineData("Ak0AAAAAAAAAAADAPwIAAAAAAAAAAGdyw7bDn2U", 2, "größe")]
-    [InlineData("Ak0AAAAAAAAA", 2, null)]
-    public void Tokens_of_earlier_releases_are_read_and_written_unchanged(string text, int version, string? key)
+    [InlineData("A00AAAAAAAAAAAAAwD8BKgAAAAAAAAA", "42")]
+    [InlineData("A00AAAAAAAAAAAAAwD8CAAAAAAAAAABncsO2w59l", "größe")]
+    [InlineData("A00AAAAAAAAAAA", null)]
+    public void Tokens_of_the_previous_release_are_read_and_written_unchanged(string text, string? key)
     {
         var token = Search.IteratorToken.Decode(text);
 
-        Assert.Equal((version, 77UL, key is null ? (float?)null : 1.5f), ((int)token.Version, token.At.Value, token.After?.Score));
+        Assert.Equal((77UL, key is null ? (float?)null : 1.5f), (token.At.Value, token.After?.Score));
         Assert.Equal(key, token.After?.Key is { } last ? last.Text ?? $"{last.Number}" : null);
         Assert.Equal(text, token.Encode());
     }
@@ -96,6 +96,7 @@ public sealed class IteratorTests
     [InlineData("A00AAAAAAAAABA")] // Hamming, on float vectors.
     [InlineData("A00AAAAAAAAAyA")] // No metric.
     [InlineData("A00AAAAAAAAAAzMzMzMzM_M_AAAAAAAA6D8AAAAAAAAiQAP_____Bw")] // Billions of terms.
+    [InlineData("Ak0AAAAAAAAA")] // An earlier version.
     [InlineData("BE0AAAAAAAAA")] // A later version.
     public async Task Forged_token_is_rejected(string token)
     {

@@ -76,7 +76,7 @@ internal sealed class PartitionDdl(DdlContext context)
             if (!partitions.SequenceEqual(record.Partitions))
             {
                 var dropped = record.Partitions.Except(partitions).Where(p => !p.Id.IsPart);
-                record = await _history.AddDropAsync(record, dropped, await context.NowAsync(ct), isTruncated: false, ct);
+                record = _history.AddDrop(record, dropped, await context.NowAsync(ct), isTruncated: false);
                 revision = await context.UpdateAsync(record with { Partitions = partitions }, entry, ct);
             }
         }
@@ -99,7 +99,7 @@ internal sealed class PartitionDdl(DdlContext context)
             var parts = record.Partitions.Where(p => p.State is DdlState.Created or DdlState.Importing && p.Id.IsPart).ToImmutableArray();
             var (id, now) = (await context.Ids.AllocateIdsAsync(full.Length, ct), await context.NowAsync(ct));
             dropping = [.. full.Concat(parts).Select(p => p with { State = DdlState.Dropping })];
-            record = await _history.AddDropAsync(record, full, now, isTruncated: true, ct) with
+            record = _history.AddDrop(record, full, now, isTruncated: true) with
             {
                 Partitions =
                 [

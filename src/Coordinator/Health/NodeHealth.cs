@@ -37,7 +37,7 @@ internal sealed class NodeHealth(
     /// <summary>Runs until cancelled. A server without links sets no timer.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        sessions.Records.Where(s => s.Address.Length > 0 && s.Version >= ProtocolVersion.Fourth).ToList().ForEach(links.Expect);
+        sessions.Records.Where(s => s.Address.Length > 0).ToList().ForEach(links.Expect);
         await _firstReport.Task.WaitAsync(ct);
         while (true)
         {
@@ -89,9 +89,7 @@ internal sealed class NodeHealth(
             var isNeeded = others.TrueForAll(m => m.IsExcluded)
                 && !records.Exists(s => s.Role == member.Role && s.AcceptsWork && !reports.Exists(r => r.Nodes.Contains(s.NodeId)));
 
-            // Older nodes ignore exclusions, and would disagree about which node has the work.
-            var isSupported = records.TrueForAll(s => s.Role != member.Role || s.Version >= ProtocolVersion.Fourth);
-            if (!isSupported || (problem is null && (standing.Probation.IsOver || isNeeded)))
+            if (problem is null && (standing.Probation.IsOver || isNeeded))
             {
                 standing.Exclusion = null;
             }

@@ -1,7 +1,6 @@
 using MiniMilvus.Coordinator.Ddl;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Storage;
 
 namespace MiniMilvus.Coordinator.Snapshots;
 
@@ -15,10 +14,9 @@ internal sealed class HistoryRecorder(DdlContext context)
     private const int TimesToLiveMax = 256;
 
     /// <param name="collection">The record before the drop.</param>
-    public async ValueTask<CollectionRecord> AddDropAsync(
-        CollectionRecord collection, IEnumerable<PartitionRecord> dropped, Timestamp now, bool isTruncated, CancellationToken ct)
+    public CollectionRecord AddDrop(CollectionRecord collection, IEnumerable<PartitionRecord> dropped, Timestamp now, bool isTruncated)
     {
-        var horizon = await IsEnabledAsync(ct) ? new ForkPoint(context).HorizonOf(collection, now) : now;
+        var horizon = new ForkPoint(context).HorizonOf(collection, now);
         var (forgotten, count) = (horizon < now ? collection.RowsDroppedAt : now, 0);
         foreach (var earlier in (collection.DroppedPartitions ?? []).Reverse())
         {
@@ -40,7 +38,7 @@ internal sealed class HistoryRecorder(DdlContext context)
     /// <summary>Returns <paramref name="after"/>, with the former time to live if that has changed.</summary>
     public async ValueTask<CollectionRecord> AddTimeToLiveAsync(CollectionRecord before, CollectionRecord after, CancellationToken ct)
     {
-        if (TimeToLive.Of(before) == TimeToLive.Of(after) || !await IsEnabledAsync(ct))
+        if (TimeToLive.Of(before) == TimeToLive.Of(after))
         {
             return after;
         }
@@ -53,8 +51,4 @@ internal sealed class HistoryRecorder(DdlContext context)
             RowsDroppedAt = all.SkipLast(TimesToLiveMax).Select(former => former.Until).Aggregate(after.RowsDroppedAt, Timestamp.Later),
         };
     }
-
-    // An older data node would remove the rows that the history promises (F7).
-    private async ValueTask<bool> IsEnabledAsync(CancellationToken ct) =>
-        await DeploymentMark.FindVersionAsync(context.Meta, ct) is not < ProtocolVersion.Third;
 }

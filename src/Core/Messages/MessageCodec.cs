@@ -24,7 +24,7 @@ public static class MessageCodec
 {
     /// <summary>
     /// The newest version that every cluster can read. A message is written in the lowest version that holds it: 2 with an append's id, 3
-    /// with a trace, and 4, which requires cluster version 2, with a receipt.
+    /// with a trace, and 4 with a receipt.
     /// </summary>
     public const byte Version = 3;
     public const int HeaderBytes = 64;

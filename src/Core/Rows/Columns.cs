@@ -11,7 +11,7 @@ public static class Columns
     {
         if (parts.OfType<NarrowVectorColumn>().FirstOrDefault() is { } narrow)
         {
-            // One narrow part shows that the cluster version allows that form.
+            // Rows that were stored before cluster version 2 are floats. They are narrowed if any other part is narrow.
             parts = [.. parts.Select(p => p is FloatVectorColumn floats ? NarrowVectorColumn.Of(floats, narrow.Type) : p)];
         }
 

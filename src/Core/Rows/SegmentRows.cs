@@ -91,7 +91,7 @@ internal sealed class SegmentRows : IDisposable
 
     private void OpenBlockFor(RowBatch rows)
     {
-        // The layout can change during a rolling upgrade, when narrow vectors stop arriving as floats.
+        // The layout changes in a log that still has narrow vectors as floats, from before cluster version 2.
         if (rows.Columns.Length != _open.Length || !Array.TrueForAll(_open, c => c.Accepts(rows.Find(c.Field))))
         {
             _layoutStart = _openEnd = _count;

@@ -122,10 +122,7 @@ internal sealed class ChannelWorker
         await _context.Retry.RunAsync("reading the catalog", token => _context.Catalog.RefreshAsync(token), ct);
         var from = _shards.Open();
         _progress = new ReadProgress(new ResumePoint(from, default));
-        var checkpointer = new Checkpointer(_context, _lease, _shards, _jobs, ct)
-        {
-            CanRelease = await Checkpointer.CanReleaseAsync(_context, ct),
-        };
+        var checkpointer = new Checkpointer(_context, _lease, _shards, _jobs, ct);
         var scheduler = new ShardScheduler(_context, _lease, _shards, _jobs, checkpointer, ct);
         var consumer = new MessageConsumer(_context, _shards, scheduler);
         Log.ChannelAcquired(_context.Log, _lease.Channel, _lease.Term, from, _shards.All.Count);

@@ -15,7 +15,7 @@ internal abstract record JobOutcome
 
     public sealed record DeletesDone(Shard Shard) : JobOutcome;
 
-    public sealed record CheckpointDone(CheckpointBatch Batch, bool CanRelease) : JobOutcome;
+    public sealed record CheckpointDone(CheckpointBatch Batch) : JobOutcome;
 
     public sealed record SealRequested(Shard Shard) : JobOutcome;
 

@@ -1,6 +1,5 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
@@ -15,22 +14,14 @@ internal sealed record CheckpointBatch(ResumePoint Log, List<(Shard Shard, Resum
 /// Station 20: advances the checkpoint of a log, one commit at a time. The same commit holds each shard that has unflushed data at the
 /// start of that data, and releases the shards that have none (S16). A released shard is forgotten until its next message.
 /// </summary>
-/// <remarks>Below cluster version 5, other processes know only the shards' own checkpoints, so every shard stays held.</remarks>
 internal sealed class Checkpointer(NodeContext context, ChannelLease lease, ShardSet shards, JobSet jobs, CancellationToken ct)
 {
     private ResumePoint _committed = shards.OpenedAt;
     private long? _startedAt;
-    private long? _idleStartedAt;
     private bool _isRunning;
-
-    /// <summary>Whether the cluster version allows a checkpoint of the log.</summary>
-    public bool CanRelease { get; set; }
 
     /// <summary>Set when a client waits for a checkpoint, which is then not delayed.</summary>
     public bool IsAwaited { get; set; }
-
-    public static async ValueTask<bool> CanReleaseAsync(NodeContext context, CancellationToken ct) =>
-        await context.Retry.RunAsync("reading the version", context.Catalog.ReadClusterVersionAsync, ct) >= ProtocolVersion.Fifth;
 
     /// <returns>The time until a commit is due. Null if one is running or there is nothing to commit.</returns>
     public TimeSpan? StartIfDue(ResumePoint consumed, long now)
@@ -45,34 +36,35 @@ internal sealed class Checkpointer(NodeContext context, ChannelLease lease, Shar
         var changed = batch.Held.Select(h => h.Shard).Concat(batch.Released).ToList();
 
         // The catalog view may not show the log's first checkpoint yet. If there is none, the coordinator ignores a commit without shards.
-        var followersLag = CanRelease && consumed.Position > _committed.Position;
+        var followersLag = consumed.Position > _committed.Position;
         if (changed.Count == 0 && !followersLag)
         {
             return null;
         }
 
-        var idleWait = isAwaited ? TimeSpan.Zero : Remaining(context.Options.IdleCheckpointInterval, _idleStartedAt);
-        var activeWait = changed.Exists(s => s.HasProgress) ? Remaining(context.Options.CheckpointInterval, _startedAt) : idleWait;
+        var idleWait = isAwaited ? TimeSpan.Zero : Remaining(context.Options.IdleCheckpointInterval);
+        var activeWait = changed.Exists(s => s.HasProgress) ? Remaining(context.Options.CheckpointInterval) : idleWait;
         if (idleWait > TimeSpan.Zero && activeWait > TimeSpan.Zero)
         {
             return idleWait < activeWait ? idleWait : activeWait;
         }
 
-        // While each shard needs a commit of its own, an idle one gets it only at the idle interval.
-        var includesIdle = CanRelease || Remaining(context.Options.IdleCheckpointInterval, _idleStartedAt) <= TimeSpan.Zero;
-        batch.Held.RemoveAll(h => !includesIdle && !h.Shard.HasProgress && lease.Drain is null);
-        (_isRunning, _startedAt, _idleStartedAt) = (true, now, includesIdle ? now : _idleStartedAt);
+        (_isRunning, _startedAt) = (true, now);
         changed.ForEach(s => s.HasProgress = false);
-        jobs.Start(() => CommitAsync(batch, CanRelease));
+        jobs.Start(() => CommitAsync(batch));
         return null;
 
-        TimeSpan Remaining(TimeSpan interval, long? since) => since is { } at ? interval - context.Time.GetElapsedTime(at, now) : default;
+        TimeSpan Remaining(TimeSpan interval) => _startedAt is { } at ? interval - context.Time.GetElapsedTime(at, now) : default;
     }
 
     public void Complete(JobOutcome.CheckpointDone done)
     {
-        _committed = CanRelease && done.Batch.Log.Covers(_committed.Position) ? done.Batch.Log : _committed;
-        (_isRunning, CanRelease) = (false, done.CanRelease);
+        if (done.Batch.Log.Covers(_committed.Position))
+        {
+            _committed = done.Batch.Log;
+        }
+
+        _isRunning = false;
         done.Batch.Held.ForEach(h => h.Shard.Advance(h.Point, isHeld: true));
         foreach (var shard in done.Batch.Released)
         {
@@ -91,13 +83,13 @@ internal sealed class Checkpointer(NodeContext context, ChannelLease lease, Shar
         foreach (var shard in shards.All.Where(s => !s.IsDropped))
         {
             // During a replay, the shard may have unflushed data between here and a checkpoint that is already committed.
-            var (point, mayFollow) = (shard.Candidate(consumed), CanRelease && shard.IsClean);
-            if (mayFollow && consumed.Covers(_committed.Position) && consumed.Covers(shard.Committed.Position)
+            var point = shard.Candidate(consumed);
+            if (shard.IsClean && consumed.Covers(_committed.Position) && consumed.Covers(shard.Committed.Position)
                 && consumed.Tick >= shard.Committed.Tick)
             {
                 batch.Released.AddRange((shard.IsHeld || shard.NeedsCheckpoint(consumed)) && Exists(shard) ? [shard] : []);
             }
-            else if ((shard.IsHeld ? shard.NeedsCheckpoint(point) : !mayFollow) && Exists(shard))
+            else if ((shard.IsHeld ? shard.NeedsCheckpoint(point) : !shard.IsClean) && Exists(shard))
             {
                 var position = point.Covers(shard.Committed.Position) ? point.Position : shard.Committed.Position;
                 batch.Held.Add((shard, new ResumePoint(position, Timestamp.Later(point.Tick, shard.Committed.Tick))));
@@ -109,17 +101,10 @@ internal sealed class Checkpointer(NodeContext context, ChannelLease lease, Shar
         bool Exists(Shard shard) => catalog.FindCollection(shard.Collection) is not null;
     }
 
-    private async Task<JobOutcome> CommitAsync(CheckpointBatch batch, bool isShared)
+    private async Task<JobOutcome> CommitAsync(CheckpointBatch batch)
     {
         var held = batch.Held.ConvertAll(h => new AdvanceCheckpoint(h.Shard.Channel, lease.Term, h.Point.Position, h.Point.Tick));
-        if (isShared)
-        {
-            await lease.AdvanceAsync(batch.Log, [.. held], [.. batch.Released.Select(s => s.Channel)], ct);
-        }
-        else
-        {
-            await Task.WhenAll(held.Select(CommitOwnAsync));
-        }
+        await lease.AdvanceAsync(batch.Log, [.. held], [.. batch.Released.Select(s => s.Channel)], ct);
 
         var oldest = batch.Held.Select(h => h.Point.Tick).Append(batch.Log.Tick).Min();
         context.Metrics.CheckpointLag(lease.Channel, batch.Log.Tick.UnixMilliseconds - oldest.UnixMilliseconds);
@@ -132,18 +117,6 @@ internal sealed class Checkpointer(NodeContext context, ChannelLease lease, Shar
             }
         }
 
-        return new JobOutcome.CheckpointDone(batch, isShared || await CanReleaseAsync(context, ct));
-    }
-
-    private async Task CommitOwnAsync(AdvanceCheckpoint checkpoint)
-    {
-        try
-        {
-            await lease.CommitAsync(checkpoint, ct);
-        }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Conflict)
-        {
-            // The collection is gone from the catalog, and needs no checkpoint.
-        }
+        return new JobOutcome.CheckpointDone(batch);
     }
 }

@@ -27,8 +27,8 @@ namespace MiniMilvus.DataNode.Compaction;
 /// A deleted row is purged once its delete is older than the retention period. The output's record stores the log position up to which
 /// deletes have been applied. Readers apply all later deletes, including those that arrive during the compaction, as for any other segment.
 /// </remarks>
-internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, SmallSegments small,
-    MemoryBudget memory, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
+internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate,
+    MemoryBudget memory, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log, DataNodeOptions options)
 {
     /// <param name="files">The shard's delete files that are older than the retention period, in log order.</param>
     /// <param name="expiry">Selects the expired rows, which are omitted.</param>
@@ -55,7 +55,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
             var origin = new SegmentOrigin(intent.Id, intent.Collection, intent.Partition, intent.Channel, intent.SchemaVersion, lease.Term,
                 id, intent.Start, intent.End)
             {
-                MayBeSmall = await small.AllowsAsync(selection.Kept, ct),
+                MayBeSmall = selection.Kept < options.SmallSegmentRows,
             };
             var (manifest, path) = await WriteAsync(origin, selection, intent, ct);
             output = output with

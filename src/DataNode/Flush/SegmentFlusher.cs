@@ -20,9 +20,9 @@ namespace MiniMilvus.DataNode.Flush;
 /// committed file.
 /// </summary>
 internal sealed class SegmentFlusher(
-    CatalogView catalog, IObjectStore objects, IComputePool compute, SmallSegments small,
+    CatalogView catalog, IObjectStore objects, IComputePool compute,
     SegmentReplay replay, EvictedRows evicted, LiveAttempts live, MemoryQuota budget,
-    MemoryQuota slots, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
+    MemoryQuota slots, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log, DataNodeOptions options)
 {
     public async Task FlushAsync(ChannelLease lease, VChannel channel, WriteBuffer buffer, CancellationToken ct)
     {
@@ -126,7 +126,7 @@ internal sealed class SegmentFlusher(
                 ? null
                 : new CompactionTrace(segment.CompactedFrom, segment.DeletesUntil, segment.PurgedUntil),
             // A repair keeps the index files of a flushed segment, so it must not make that segment small.
-            MayBeSmall = (segment.IsSmall || segment.ManifestPath.Length == 0) && await small.AllowsAsync(ticks.Length, ct),
+            MayBeSmall = (segment.IsSmall || segment.ManifestPath.Length == 0) && ticks.Length < options.SmallSegmentRows,
         };
         var firstBatch = rows.Batches[0];
         var (manifest, path) = await SegmentWriter.WriteEncodedAsync(

@@ -133,7 +133,6 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         {
             Vectors = source,
             FindLinksAsync = canMerge => finder.FindAsync(missing.Segment, source, canMerge, ct),
-            HasOlderReaders = await retry.RunAsync("reading the version", catalog.ReadClusterVersionAsync, ct) < ProtocolVersion.Fourth,
         };
         return (await missing.Format.BuildAsync(build, ct), cold);
     }

@@ -39,9 +39,6 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
     /// </summary>
     public Func<bool, ValueTask<ReusableLinks>> FindLinksAsync { get; init; } = _ => default;
 
-    /// <summary>Whether processes of an earlier release must read the file. A graph is then built at full precision.</summary>
-    internal bool HasOlderReaders { get; init; }
-
     /// <summary>
     /// Whether the caller accepts <see cref="BuiltIndex.Pieces"/> and disposes <see cref="BuiltIndex.Owner"/>, which also frees a reused
     /// graph. Otherwise, a graph is copied to the managed heap.
@@ -50,7 +47,6 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
 
     internal static async Task<BuiltIndex> GraphAsync(IndexBuild build, CancellationToken ct)
     {
-        if (build.HasOlderReaders) return await build.BuildHnswAsync(null, ct);
         HnswOptions options = HnswOptions.Of(build.Kind);
         ReusableLinks links = await build.FindLinksAsync(QuantizedGraphBuilder.Serves(build.Vectors!, options));
         // If the growing segment already fell back to a full-precision graph, do not try quantization again.

@@ -24,12 +24,7 @@ internal sealed class AnalyzerRules(Func<CancellationToken, ValueTask<int?>>? re
     public async ValueTask<int> DefaultVersionAsync(CancellationToken ct)
     {
         var clusterVersion = readClusterVersion is null ? null : await readClusterVersion(ct);
-        return clusterVersion switch
-        {
-            < ProtocolVersion.Third => AnalyzerVersions.Second,
-            < ProtocolVersion.Eighth => AnalyzerVersions.Third,
-            _ => AnalyzerVersions.Current,
-        };
+        return clusterVersion < ProtocolVersion.Eighth ? AnalyzerVersions.Third : AnalyzerVersions.Current;
     }
 
     /// <summary>The given version, unless the request names one, as a described or restored schema does.</summary>

@@ -23,7 +23,7 @@ public sealed partial class MilvusGrpcService
         Run(context, async ct =>
         {
             var database = RpcGuard.Database(context, request.DbName);
-            var key = await _handlers.Keys.OfAsync(context, request.IdempotencyKey, ct);
+            var key = Idempotency.IdempotencyKeys.Of(context, request.IdempotencyKey);
             var mayRepeatIn = Access.AccessInterceptor.MayRepeatIn(context, nameof(Import), database, request);
             var requester = RequesterOf(context);
             if (key is not null

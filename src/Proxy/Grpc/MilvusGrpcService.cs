@@ -23,7 +23,6 @@ internal sealed record ProxyHandlers(
     RpcGuard Guard,
     CatalogGuard Catalog,
     DatabaseRestrictions Restrictions,
-    IdempotencyKeys Keys,
     Func<string, IMessage, IdempotencyKey?, RequestConverter?, Func<Core.Catalog.CollectionRecord, bool>, WriteCall> NewWrite,
     SystemHandler System,
     CollectionHandler Collections,
@@ -150,7 +149,7 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
         Func<WriteCall, TRequest, CancellationToken, ValueTask<MutationResult>> handle, [CallerMemberName] string rpc = "")
         where TRequest : IMessage => Run(context, async ct =>
         {
-            var key = await _handlers.Keys.OfAsync(context, "", ct);
+            var key = IdempotencyKeys.Of(context, "");
             var database = RpcGuard.Database(context, inMessage);
             var call = _handlers.NewWrite(database, request, key, (context as Rest.RpcContext)?.Converter,
                 AccessInterceptor.MayRepeatIn(context, rpc, database, request));

@@ -6,14 +6,12 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
-using MiniMilvus.Proxy.Idempotency;
 
 namespace MiniMilvus.Proxy.Grpc;
 
 /// <summary>Questions about the server itself.</summary>
 internal sealed class SystemHandler(
-    ICoordinator coordinator, Catalog catalog, IdempotencyKeys keys, ProxyOptions options, Func<ProcessStatus>? measure,
-    Func<string?> findProblem)
+    ICoordinator coordinator, Catalog catalog, ProxyOptions options, Func<ProcessStatus>? measure, Func<string?> findProblem)
 {
     private const string Component = "proxy";
 
@@ -64,11 +62,7 @@ internal sealed class SystemHandler(
     public async ValueTask<AllocTimestampResponse> TimestampAsync(CancellationToken ct)
     {
         var status = StatusMapper.Success();
-        if (await keys.AreSupportedAsync(ct))
-        {
-            status.ExtraInfo[IdempotencyHeaders.Supported] = "1";
-        }
-
+        status.ExtraInfo[IdempotencyHeaders.Supported] = "1";
         return new AllocTimestampResponse { Status = status, Timestamp = (await coordinator.AllocateTimestampsAsync(1, ct)).First.Value };
     }
 

@@ -19,7 +19,7 @@ namespace MiniMilvus.Proxy.Idempotency;
 internal static partial class Fingerprint
 {
     /// <param name="request">An insert, upsert or delete.</param>
-    /// <param name="isByValue">False for the form of cluster version 2, which depends on the encoding and on the schema.</param>
+    /// <param name="isByValue">False for the form in receipts stored before 0.4.0, which depends on the encoding and on the schema.</param>
     public static ulong Of(IMessage request, CollectionRecord collection, bool isByValue) => request switch
     {
         InsertRequest r => Of(["insert", Partition(r.PartitionName)], Rows(r.FieldsData, r.NumRows, isPartial: false, isByValue)),

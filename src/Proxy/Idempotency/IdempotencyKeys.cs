@@ -1,7 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
 using MiniMilvus.Contracts;
-using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Access;
@@ -14,9 +13,6 @@ namespace MiniMilvus.Proxy.Idempotency;
 /// <param name="SentAfter">In a retry with a generated key: a timestamp from before the first attempt.</param>
 internal sealed record IdempotencyKey(string Text, bool IsGenerated, Timestamp? SentAfter)
 {
-    /// <summary>Whether every proxy of the cluster computes fingerprints by value.</summary>
-    public bool IsByValue { get; init; }
-
     /// <summary>The user whose <see cref="FairShare"/> the key counts toward, if any.</summary>
     public string? User { get; init; }
 
@@ -24,19 +20,14 @@ internal sealed record IdempotencyKey(string Text, bool IsGenerated, Timestamp? 
     public bool MayBeRepeat => !IsGenerated || SentAfter is not null;
 }
 
-/// <summary>Reads the idempotency keys of calls. They are rejected while the cluster may have a process that would ignore them.</summary>
-/// <param name="readClusterVersion">Null if every process is of this release.</param>
-internal sealed class IdempotencyKeys(Func<CancellationToken, ValueTask<int?>>? readClusterVersion)
+/// <summary>Reads the idempotency keys of calls.</summary>
+internal static class IdempotencyKeys
 {
     private const int LengthMax = 256;
 
-    private volatile int _version = readClusterVersion is null ? ProtocolVersion.Current : ProtocolVersion.First;
-
-    public ValueTask<bool> AreSupportedAsync(CancellationToken ct) => HasVersionAsync(ProtocolVersion.Second, ct);
-
     /// <param name="inMessage">The key in a field of the request, or an empty string.</param>
     /// <returns>Null if the call has no key.</returns>
-    public async ValueTask<IdempotencyKey?> OfAsync(ServerCallContext call, string inMessage, CancellationToken ct)
+    public static IdempotencyKey? Of(ServerCallContext call, string inMessage)
     {
         var headers = RpcGuard.Headers(call);
         var given = headers.GetAll(IdempotencyHeaders.Key).Select(h => h.Value).Append(inMessage).Where(k => k.Length > 0).Distinct();
@@ -57,24 +48,9 @@ internal sealed class IdempotencyKeys(Func<CancellationToken, ValueTask<int?>>? 
                 + (text.Length > LengthMax ? $"found {text.Length}" : "found other characters"));
         }
 
-        if (!await AreSupportedAsync(ct))
-        {
-            throw MiniMilvusException.Invalid(ErrorReason.NotSupported,
-                $"idempotency key: expected cluster version {ProtocolVersion.Second}, found {ProtocolVersion.First}; "
-                + "it rises once every process has been upgraded and ClusterVersionDelay has passed");
-        }
-
         var sentAfter = headers.GetValue(IdempotencyHeaders.SentAfter);
-        return new IdempotencyKey(text, sentAfter is not null, Parse(sentAfter))
-        {
-            IsByValue = sentAfter is null && await HasVersionAsync(ProtocolVersion.Third, ct),
-            User = AccessInterceptor.RequesterOf(call)?.User,
-        };
+        return new IdempotencyKey(text, sentAfter is not null, Parse(sentAfter)) { User = AccessInterceptor.RequesterOf(call)?.User };
     }
-
-    /// <summary>The cluster version never decreases, so the metadata is read only until the answer is yes.</summary>
-    private async ValueTask<bool> HasVersionAsync(int version, CancellationToken ct) =>
-        _version >= version || (_version = await readClusterVersion!(ct) ?? ProtocolVersion.Current) >= version;
 
     private static Timestamp? Parse(string? sentAfter) => sentAfter is null or IdempotencyHeaders.FirstAttempt ? null
         : ulong.TryParse(sentAfter, NumberStyles.None, CultureInfo.InvariantCulture, out var value) ? new Timestamp(value)

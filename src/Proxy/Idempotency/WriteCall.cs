@@ -146,7 +146,7 @@ internal sealed class WriteCall(
             return new(key, 0, new(() => [])) { IsReplacement = IsReplacement };
         }
 
-        var fingerprint = _fingerprint ??= Fingerprint.Of(request, collection, key.IsByValue);
+        var fingerprint = _fingerprint ??= Fingerprint.Of(request, collection, isByValue: true);
         var others = Versions(collection, ct).SelectMany(v => new[]
         {
             Fingerprint.Of(v.Request, v.Collection, isByValue: true), Fingerprint.Of(v.Request, v.Collection, isByValue: false),

@@ -42,11 +42,11 @@ internal sealed record ShardWrite(VChannel Channel, ImmutableArray<MessageBody> 
 /// Station 3: routes each row to a shard by the hash of its primary key, and splits the rows into messages of bounded size. If there is one
 /// shard and the rows fit in one message, their vectors are not copied.
 /// </summary>
-internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower, TokenForwarder tokens)
+internal sealed class RowRouter(ProxyOptions options, TokenForwarder tokens)
 {
     public async ValueTask<ImmutableArray<ShardWrite>> RouteAsync(
         CollectionRecord collection, PartitionId partition, RowBatch rows, CancellationToken ct) =>
-        Route(collection, partition, await narrower.NarrowAsync(collection.Schema, rows, ct), await tokens.FindAsync(rows, ct));
+        Route(collection, partition, VectorNarrower.Narrow(collection.Schema, rows), await tokens.FindAsync(rows, ct));
 
     private ImmutableArray<ShardWrite> Route(
         CollectionRecord collection, PartitionId partition, RowBatch rows, ImmutableArray<AnalyzedTexts> texts)

@@ -9,11 +9,8 @@ namespace MiniMilvus.Proxy.Reading;
 /// <param name="AskAsync">Also receives the sum of <see cref="CountTermsAsync"/>, if that was needed.</param>
 internal sealed record NodeRead<T>(Func<QueryTarget, ReadPoint, CorpusStatistics?, CancellationToken, ValueTask<T>> AskAsync)
 {
-    /// <summary>Whether each shard of a cluster gets its own request, so that the result does not depend on which share a node.</summary>
-    public bool IsIndependentOfRouting { get; init; }
-
     /// <summary>If set, a read that needs several requests first collects each one's statistics with this.</summary>
-    public Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<CorpusStatistics?>>? CountTermsAsync { get; init; }
+    public Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<CorpusStatistics>>? CountTermsAsync { get; init; }
 }
 
 /// <summary>
@@ -104,11 +101,6 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
     private async Task<T[]> ReadAsync<T>(CollectionRecord collection, IReadOnlyList<QueryTarget> targets, ReadPoint at,
         NodeRead<T> read, HashSet<IQueryNode> failed, CancellationToken ct)
     {
-        if (read.IsIndependentOfRouting && router is not SingleQueryNode)
-        {
-            targets = [.. targets.SelectMany(t => t.Channels.Select(channel => t with { Channels = [channel] }))];
-        }
-
         if (targets.Count > 1 && !at.IsExact)
         {
             var reached = await AskAllAsync(

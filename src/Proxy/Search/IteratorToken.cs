@@ -11,27 +11,19 @@ namespace MiniMilvus.Proxy.Search;
 
 // Base64url of these little-endian values. Counts are varints.
 //
-//   version u8, timestamp u64
-//   version 3:            metric u8
-//   version 3 with BM25:  k1 f64, b f64, tokens f64, documents, terms, and the document frequency of each term
+//   always:               version u8, timestamp u64, metric u8
+//   with BM25:            k1 f64, b f64, tokens f64, documents, terms, and the document frequency of each term
 //   after the first hit:  score f32, kind of key u8, integer key i64, and to the end the UTF-8 of a string key
 
 /// <summary>The whole state of a search iterator, so that any proxy can serve its next page.</summary>
-/// <param name="Version">Decides how BM25 pages are scored. An earlier release rejects a later version.</param>
 /// <param name="At">The timestamp of the first page.</param>
+/// <param name="Metric">That of the first page. <paramref name="After"/> is a score, so later pages must score alike (Q20).</param>
+/// <param name="Statistics">With BM25, those of the first page.</param>
 /// <param name="After">The last hit so far; null if there was none.</param>
-internal sealed record IteratorToken(byte Version, Timestamp At, SearchPlace? After)
+internal sealed record IteratorToken(Timestamp At, MetricType Metric, CorpusStatistics? Statistics, SearchPlace? After)
 {
-    /// <summary>Each shard has its own statistics; those of all shards are summed for each page; the token has the first page's.</summary>
-    public const byte PerShard = 1, Summed = 2, Fixed = 3;
-
+    private const byte Version = 3;
     private const byte NoKey = 0, NumberKey = 1, TextKey = 2;
-
-    /// <summary>The first page's. <see cref="After"/> is a score, so later pages must score alike (Q20).</summary>
-    public MetricType? Metric { get; init; }
-
-    /// <inheritdoc cref="Metric"/>
-    public CorpusStatistics? Statistics { get; init; }
 
     public string Encode()
     {
@@ -39,7 +31,7 @@ internal sealed record IteratorToken(byte Version, Timestamp At, SearchPlace? Af
         using var writer = new BinaryWriter(bytes);
         writer.Write(Version);
         writer.Write(At.Value);
-        writer.Write(Metric is { } metric ? [(byte)metric] : Array.Empty<byte>());
+        writer.Write((byte)Metric);
         if (Statistics is { Weights: var (k1, b), DocumentFrequencies: var frequencies })
         {
             Array.ForEach([k1, b, Statistics.Length], writer.Write);
@@ -63,11 +55,16 @@ internal sealed record IteratorToken(byte Version, Timestamp At, SearchPlace? Af
         {
             var bytes = Base64Url.DecodeFromChars(token);
             using var reader = new BinaryReader(new MemoryStream(bytes));
-            var (version, at) = (reader.ReadByte(), new Timestamp(reader.ReadUInt64()));
-            var metric = version == Fixed ? (MetricType?)reader.ReadByte() : version is PerShard or Summed ? null : throw Invalid(token);
+            if (reader.ReadByte() != Version)
+            {
+                throw Invalid(token);
+            }
+
+            var at = new Timestamp(reader.ReadUInt64());
+            var metric = (MetricType)reader.ReadByte();
             var statistics = metric == MetricType.BM25 ? ReadStatistics(reader) : null;
             var after = reader.BaseStream.Position == bytes.Length ? (SearchPlace?)null : new(reader.ReadSingle(), ReadKey(reader));
-            return new(version, at, after) { Metric = metric, Statistics = statistics };
+            return new(at, metric, statistics, after);
         }
         catch (Exception e) when (e is FormatException or EndOfStreamException)
         {

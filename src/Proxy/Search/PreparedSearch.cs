@@ -22,9 +22,6 @@ internal sealed record PreparedSearch(
     /// <summary>The fields that a later page fetches afterwards. Its searches must otherwise run as those of the first page did.</summary>
     public ImmutableArray<FieldId> LaterFields { get; init; } = [];
 
-    /// <summary>For a BM25 iterator that an earlier release began or may continue. Its scores must not change between pages.</summary>
-    public bool ScoresEachShardAlone { get; init; }
-
     /// <summary>The BM25 statistics to score with, instead of those at the read point.</summary>
     public CorpusStatistics? Statistics { get; init; }
 

@@ -24,12 +24,10 @@ internal sealed class SearchHandler(
     Searcher searcher,
     GroupedSearcher grouped,
     Retriever retriever,
-    Func<CancellationToken, ValueTask<int?>>? readClusterVersion,
     ProxyOptions options)
 {
     private readonly BoostedSearcher _boosted = new(searcher, retriever, options);
     private readonly OffsetPages _pages = new(retriever, options);
-    private volatile int _clusterVersion = readClusterVersion is null ? ProtocolVersion.Current : ProtocolVersion.First;
 
     /// <param name="client">The client's user-agent header.</param>
     public async ValueTask<SearchResults> SearchAsync(
@@ -49,11 +47,6 @@ internal sealed class SearchHandler(
         var output = planner.OutputOf(request.OutputFields, collection);
         var highlighter = TextHighlighter.Of(request.Highlighter, plan, collection.Schema, request.PlaceholderGroup);
         var iterator = SearchIterator.Of(plan.Parameters, plan, queries, user, client, options);
-        if (iterator is { At: null })
-        {
-            iterator.Version = await FindTokenVersionAsync(ct);
-        }
-
         var level = ConsistencyOf(request, plan, iterator) with { ReadableSince = readableSince(collection) };
         var partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp);
         var fields = FieldsOf(output, plan.Order, functions.Decay, highlighter);
@@ -78,8 +71,7 @@ internal sealed class SearchHandler(
         async ValueTask<SearchResult> ReadAsync(ReadSnapshot snapshot)
         {
             // These later pages know only the score at which to continue, and the statistics that gave it are gone (Q20).
-            if (snapshot.HasLeftFirstPage && plan.Metric == MetricType.BM25
-                && (iterator is null ? plan.Options.RangeFilter is not null : iterator.Version < IteratorToken.Fixed))
+            if (snapshot.HasLeftFirstPage && plan.Metric == MetricType.BM25 && iterator is null && plan.Options.RangeFilter is not null)
             {
                 throw MiniMilvusException.Invalid("search iterator: a compaction has changed the BM25 scores since the first page; "
                     + "start again, with search_iter_v2");
@@ -113,22 +105,6 @@ internal sealed class SearchHandler(
             : search.Plan.Grouping is { } grouping ? await grouped.SearchAsync(search, grouping, snapshot, ct)
             : await searcher.SearchAsync(search, snapshot, ct);
         return functions.Decay?.Rank(found, search.Plan.Metric) ?? found;
-    }
-
-    /// <summary>Any proxy and any query node may serve a later page, so all must understand the token.</summary>
-    private async ValueTask<byte> FindTokenVersionAsync(CancellationToken ct)
-    {
-        if (_clusterVersion < ProtocolVersion.Seventh)
-        {
-            _clusterVersion = await readClusterVersion!(ct) ?? ProtocolVersion.Current;
-        }
-
-        return _clusterVersion switch
-        {
-            < ProtocolVersion.Sixth => IteratorToken.PerShard,
-            ProtocolVersion.Sixth => IteratorToken.Summed,
-            _ => IteratorToken.Fixed,
-        };
     }
 
     private (QueryVectors Queries, NamedQueryRows? Rows) QueriesOf(

@@ -33,9 +33,6 @@ internal sealed class SearchIterator
     /// <summary>When the first page ran; null for the first page.</summary>
     public Timestamp? At => _token?.At;
 
-    /// <summary>The version of the token. It is decided on the first page.</summary>
-    public byte Version { get => _token?.Version ?? field; set; }
-
     public required string User { get; init; }
 
     /// <summary>Null when the request is no page of such an iterator.</summary>
@@ -76,7 +73,7 @@ internal sealed class SearchIterator
     public async ValueTask<SearchResult> ReadAsync(
         PreparedSearch search, Searcher searcher, ReadSnapshot snapshot, ProxyOptions options, CancellationToken ct)
     {
-        if (_token is null && Version == IteratorToken.Fixed && search.Plan.Metric == MetricType.BM25)
+        if (_token is null && search.Plan.Metric == MetricType.BM25)
         {
             _statistics = await searcher.CountTermsAsync(search, snapshot, ct);
         }
@@ -122,7 +119,7 @@ internal sealed class SearchIterator
         var after = last < 0 ? _after : new SearchPlace(page.Scores[last], _isWholeScores ? null : RowBatch.KeyOf(page.Keys, last));
         // Go's client refuses a token that is not the first.
         var token = _token is null
-            ? new(Version, page.Snapshot, after) { Metric = Version == IteratorToken.Fixed ? metric : null, Statistics = _statistics }
+            ? new(page.Snapshot, metric, _statistics, after)
             : _isWholeScores ? _token : _token with { After = after };
         return new SearchIteratorV2Results { Token = token.Encode(), LastBound = after?.Score ?? 0 };
     }
@@ -143,7 +140,6 @@ internal sealed class SearchIterator
             Metric = _token?.Metric ?? search.Plan.Metric,
             Options = search.Plan.Options with { IsPage = true, After = _after, User = User },
         },
-        ScoresEachShardAlone = Version == IteratorToken.PerShard,
         Statistics = _statistics,
     };
 }

@@ -25,10 +25,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         var needsStatistics = plan.Metric == Core.Schema.MetricType.BM25 && search.Statistics is null;
         var read = new NodeRead<SearchResult>((to, at, sum, token) => to.Node.SearchAsync(RequestOf(search, to, at, sum), token))
         {
-            IsIndependentOfRouting = needsStatistics && search.ScoresEachShardAlone,
-            CountTermsAsync = needsStatistics && !search.ScoresEachShardAlone
-                ? async (to, at, token) => (await CountAsync(search, to, at, token)).Statistics
-                : null,
+            CountTermsAsync = needsStatistics ? async (to, at, token) => (await CountAsync(search, to, at, token)).Statistics! : null,
         };
         var results = await reader.ReadAsync(collection, snapshot, read, ct);
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Limit);
@@ -37,10 +34,10 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         return snapshot.Point.Cut.IsNone ? reduced : reduced with { Snapshot = snapshot.Point.Timestamp };
     }
 
-    public async ValueTask<CorpusStatistics?> CountTermsAsync(PreparedSearch search, ReadSnapshot snapshot, CancellationToken ct)
+    public async ValueTask<CorpusStatistics> CountTermsAsync(PreparedSearch search, ReadSnapshot snapshot, CancellationToken ct)
     {
         var read = new NodeRead<SearchResult>((target, at, _, token) => CountAsync(search, target, at, token));
-        return CorpusStatistics.Sum((await reader.ReadAsync(search.Collection, snapshot, read, ct)).Select(result => result.Statistics));
+        return CorpusStatistics.Sum((await reader.ReadAsync(search.Collection, snapshot, read, ct)).Select(result => result.Statistics!));
     }
 
     public void Report(Station station, CollectionRecord collection, Timestamp tick, long count)
@@ -111,7 +108,6 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         Statistics = statistics ?? search.Statistics,
     };
 
-    /// <summary>A node of an earlier release runs this as a search, so it asks for little. All nodes then use their own counts.</summary>
     private static ValueTask<SearchResult> CountAsync(PreparedSearch search, QueryTarget target, ReadPoint at, CancellationToken ct) =>
         target.Node.SearchAsync(RequestOf(search, target, at, null) with { CountsTerms = true, TopK = 1, OutputFields = [] }, ct);
 

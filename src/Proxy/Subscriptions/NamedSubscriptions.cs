@@ -3,7 +3,6 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
@@ -62,12 +61,6 @@ internal sealed class NamedSubscriptions(IMetaStore meta, CatalogView catalog, P
     public async ValueTask<long> CreateAsync(
         CollectionRecord collection, string name, string owner, bool isAdministrator, ResumeToken start, CancellationToken ct)
     {
-        if (await DeploymentMark.FindVersionAsync(meta, ct) is < ProtocolVersion.Second and var version)
-        {
-            throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"named subscription: expected cluster version "
-                + $"{ProtocolVersion.Second}, found {version}; it rises once every process has been upgraded");
-        }
-
         using var turn = await _creating.EnterAsync(ct);
         var (key, value) = (Key(collection, name), CatalogCodec.Encode(RecordOf(collection, name, owner, start)));
         for (var attempt = 0; attempt < AttemptsMax; attempt++)

@@ -32,7 +32,7 @@ internal sealed class PageKey : IEquatable<PageKey>
         {
             WriteValues(statistics.DocumentFrequencies.AsSpan());
             writer.Write(statistics.Documents);
-            WriteValues([statistics.Length, statistics.Weights?.K1 ?? -1, statistics.Weights?.B ?? -1]);
+            WriteValues([statistics.Length, statistics.Weights.K1, statistics.Weights.B]);
         }
 
         _options = request.Options with { After = null };

@@ -69,8 +69,6 @@ public sealed class CatalogView
     /// <inheritdoc cref="CatalogLease.RequireAsync"/>
     internal ValueTask RequireLeaseAsync(CancellationToken ct) => Lease?.RequireAsync(ct) ?? default;
 
-    internal ValueTask<int?> ReadClusterVersionAsync(CancellationToken ct) => DeploymentMark.FindVersionAsync(_store, ct);
-
     /// <summary>
     /// Keeps the picture until cancelled. Goes on through outages (Unavailable) and compactions (lists again); anything else, such as a
     /// record that does not decode, ends it and every wait with it.

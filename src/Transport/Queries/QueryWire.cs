@@ -236,15 +236,13 @@ internal static class QueryWire
                 : null,
         };
 
-    private static Wire.CorpusStatistics? ToWire(Core.Query.CorpusStatistics? s) => s switch
+    private static Wire.CorpusStatistics? ToWire(Core.Query.CorpusStatistics? s) => s is null ? null : new()
     {
-        null => null,
-        { Weights: var (k1, b) } => new(ToWire(s with { Weights = null })) { K1 = k1, B = b },
-        _ => new() { Documents = s.Documents, Length = s.Length, DocumentFrequencies = { s.DocumentFrequencies } },
+        Documents = s.Documents, Length = s.Length, DocumentFrequencies = { s.DocumentFrequencies }, K1 = s.Weights.K1, B = s.Weights.B,
     };
 
     private static Core.Query.CorpusStatistics? FromWire(Wire.CorpusStatistics? s) =>
-        s is null ? null : new(s.Documents, s.Length, [.. s.DocumentFrequencies]) { Weights = s.HasK1 ? new(s.K1, s.B) : null };
+        s is null ? null : new(s.Documents, s.Length, [.. s.DocumentFrequencies]) { Weights = new(s.K1, s.B) };
 
     private static void AddCut(ReadCut cut, MapField<string, ulong> wire)
     {

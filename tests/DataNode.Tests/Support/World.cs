@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
@@ -37,11 +36,7 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
         View = new CatalogView(ViewStore, TimeProvider.System);
         Coordinator = new SegmentCoordinator(_meta) { Oracle = FakeCoordinator.OracleOf(TimeProvider.System) };
         _view = View.RunAsync(_stop.Token);
-        _ = SetVersionAsync(ProtocolVersion.Current); // A store in memory completes it at once.
     }
-
-    public Task SetVersionAsync(int version) =>
-        Coordinator.PutAsync(DeploymentMark.MetaKey, Encoding.UTF8.GetBytes($$"""{"id":"test","isPlaced":true,"version":{{version}}}"""));
 
     public TimeProvider Time { get; }
     public FakeLog Log { get; } = new(PChannel);
