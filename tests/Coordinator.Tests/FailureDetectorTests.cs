@@ -51,7 +51,7 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void Node_of_an_older_version_that_sends_no_heartbeats_is_not_suspected()
+    public void Node_that_sends_no_heartbeats_is_not_suspected()
     {
         _detector.Add(new NodeSession(1, NodeSession.QueryNode, "a"));
         Join(2);

@@ -89,9 +89,9 @@ public sealed class AppendRouteTests : IDisposable
     }
 
     [Fact]
-    public async Task Store_of_the_version_before_gets_appends_over_gRPC()
+    public async Task Store_without_an_append_port_gets_appends_over_gRPC()
     {
-        await using var app = await ServeAsync(new OlderStore(_store));
+        await using var app = await ServeAsync(new StoreService(_store, _port) { Port = 0 });
         using var channel = GrpcChannel.ForAddress(app.Urls.Single());
         using var route = new AppendRoute("127.0.0.1", "a1", new LogStoreService.LogStoreServiceClient(channel), new ManualTime());
         await route.AppendAsync(s_replica, 5, 64, new byte[] { 1, 2, 3 }, hasMore: false, default);
@@ -102,7 +102,7 @@ public sealed class AppendRouteTests : IDisposable
     public async Task Appends_leave_gRPC_when_the_port_for_them_can_be_reached_again()
     {
         var refuses = RefusingPort.Take();
-        var service = new NewerStore(_store, _port) { Port = refuses.Port };
+        var service = new StoreService(_store, _port) { Port = refuses.Port };
         await using var app = await ServeAsync(service);
         using var channel = GrpcChannel.ForAddress(app.Urls.Single());
         var time = new ManualTime();
@@ -140,8 +140,7 @@ public sealed class AppendRouteTests : IDisposable
 
     private Task<AppendConnection> OpenAsync(byte[] ticket) => AppendConnection.OpenAsync("127.0.0.1", _port.Port, ticket, null, default);
 
-    /// <summary>What a store answered before there was OpenAppends.</summary>
-    internal class OlderStore(RecordingStore store) : LogStoreService.LogStoreServiceBase
+    internal sealed class StoreService(RecordingStore store, AppendPort port) : LogStoreService.LogStoreServiceBase
     {
         /// <summary>That came over gRPC.</summary>
         public int Appends { get; private set; }
@@ -157,10 +156,7 @@ public sealed class AppendRouteTests : IDisposable
                 await responseStream.WriteAsync(new AppendResponse { Call = request.Call });
             }
         }
-    }
 
-    internal sealed class NewerStore(RecordingStore store, AppendPort port) : OlderStore(store)
-    {
         /// <summary>That it names; only one is its own.</summary>
         public int Port { get; set; }
 

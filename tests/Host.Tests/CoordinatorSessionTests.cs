@@ -31,13 +31,13 @@ public sealed class CoordinatorSessionTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Node_keeps_its_session_with_an_older_coordinator_that_has_no_heartbeats()
+    public async Task Node_keeps_its_session_when_a_heartbeat_fails()
     {
         var (heartbeats, repeated) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         var coordinator = new FakeCoordinator(() =>
         {
             _ = ++heartbeats == 2 && repeated.TrySetResult();
-            throw new RpcException(new Status(StatusCode.Unimplemented, "Method is unimplemented."));
+            throw new RpcException(new Status(StatusCode.Internal, "the heartbeat failed"));
         });
 
         await BeginAsync(await ServeAsync(coordinator));

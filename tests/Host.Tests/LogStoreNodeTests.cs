@@ -30,22 +30,6 @@ public sealed class LogStoreNodeTests
         folder.Delete();
     }
 
-    /// <summary>A coordinator stands in for a log store of an older release: both answer Unimplemented.</summary>
-    [Fact]
-    public async Task Store_without_the_locate_call_is_read_from_the_start()
-    {
-        var folder = new TemporaryFolder();
-        var options = new HostOptions { Roles = Roles.Coordinator, DataFolder = folder.Path, GrpcPort = 0, HttpPort = 0 };
-        await using (var peer = await MiniMilvusServer.StartAsync(options with { LogToConsole = false }, default))
-        {
-            using var connections = Connections.ToRoles("");
-            using var store = new RemoteLogStore(connections.Connect(peer.RoleAddress), peer.RoleAddress, "a1", new ManualTime(), null);
-            Assert.Equal(0, (await store.LocateAsync(new("log", 0), entry: 100, default)).Offset);
-        }
-
-        folder.Delete();
-    }
-
     /// <summary>
     /// A container that was killed starts again within a second, and the metadata takes its former life for another machine's process.
     /// </summary>

@@ -35,7 +35,7 @@ public sealed class ReplicaGraphTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Graph_comes_from_the_node_that_has_the_shard_unless_it_is_of_an_older_release(bool isKnown)
+    public async Task Graph_comes_from_the_node_that_has_the_shard_unless_the_call_fails(bool isKnown)
     {
         using var meta = new MemoryMetaStore(TimeProvider.System);
         var catalog = new CatalogView(meta, TimeProvider.System);

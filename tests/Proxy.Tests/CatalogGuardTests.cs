@@ -92,7 +92,7 @@ public sealed class CatalogGuardTests
     {
         public List<long> Awaited { get; } = [];
 
-        public ValueTask<bool> AcquireAsync(long id, string process, CancellationToken ct) => throw new NotSupportedException();
+        public ValueTask AcquireAsync(long id, string process, CancellationToken ct) => throw new NotSupportedException();
 
         public ValueTask<long?> RenewAsync(long id, long confirmed, CancellationToken ct) => throw new NotSupportedException();
 

@@ -14,8 +14,6 @@ internal sealed class DdlCoordinator(MemoryMetaStore meta) : FakeCoordinator
 {
     public List<DdlCommand> Commands { get; } = [];
 
-    public bool IgnoresPrewarm { get; set; }
-
     /// <summary>What a compaction that is asked for comes to.</summary>
     public Func<long, CollectionId, CompactionRecord> Compaction { get; set; } = (id, collection) =>
         new CompactionRecord(id, collection, Timestamp.Zero, []);
@@ -116,7 +114,7 @@ internal sealed class DdlCoordinator(MemoryMetaStore meta) : FakeCoordinator
             case AwaitImports c:
                 var importing = CatalogCodec.Collection((await meta.GetAsync(CatalogKeys.Collection(c.Collection), ct))!);
                 return await SaveAsync(ImportsEnd(importing));
-            case LoadCollection { PrewarmTimeToLive: { } ttl } c when !IgnoresPrewarm:
+            case LoadCollection { PrewarmTimeToLive: { } ttl } c:
                 return await SaveAsync(await FindAsync(c.Database, c.Name) with { Prewarm = new PrewarmRecord(Now(), ttl) });
             case LoadCollection c:
                 return await SaveAsync(PartitionLoading.Load(await FindAsync(c.Database, c.Name), c.Partitions) with

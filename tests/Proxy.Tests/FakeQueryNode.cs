@@ -24,9 +24,6 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
     public long FirstSegment { get; set; }
 
     /// <summary>False for a node of an older release.</summary>
-    public bool KnowsAddresses { get; set; } = true;
-
-    /// <summary>False for a node of an older release.</summary>
     public bool KnowsOrder { get; set; } = true;
 
     public CorpusStatistics Statistics { get; set; } = new(0, 0, []) { Weights = default };
@@ -179,9 +176,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         if (id == RowAddress.SegmentField || id == RowAddress.RowField)
         {
             long[] values = [.. rows.Select(r => id == RowAddress.RowField ? r.Row : SegmentOf(r.Batch))];
-            return KnowsAddresses
-                ? new ScalarColumn<long>(id, DataType.Int64, values)
-                : throw MiniMilvusException.Invalid(ErrorReason.FieldNotFound, $"no field {id}");
+            return new ScalarColumn<long>(id, DataType.Int64, values);
         }
 
         var column = ColumnTypes.Of(schema.Find(id)!).NewBuilder(schema.Find(id)!, rows.Count);

@@ -11,7 +11,6 @@ public sealed class HybridFetchTests
     [InlineData("nothing", 2)]
     [InlineData("compaction", 4)]
     [InlineData("purge", 4)]
-    [InlineData("older replica", 4)]
     public async Task Fields_are_fetched_after_fusion_or_the_searches_are_repeated(string beforeFetch, int searches)
     {
         await using var world = new Harness();
@@ -20,7 +19,6 @@ public sealed class HybridFetchTests
         {
             var isFetch = node is { Retrieves.Count: 1, Searches.Count: 2 };
             node.FirstSegment += isFetch && beforeFetch == "compaction" ? 100 : 0;
-            node.KnowsAddresses &= !(isFetch && beforeFetch == "older replica");
             return isFetch && beforeFetch == "purge"
                 ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "purged")
                 : Task.CompletedTask;
@@ -32,15 +30,12 @@ public sealed class HybridFetchTests
         Assert.Equal((2, node.Searches[1].Guarantee, true), (fetch.Addresses.Length, fetch.Guarantee, fetch.IsExact));
     }
 
-    [Theory]
-    [InlineData(10, true, 2)]
-    [InlineData(4000, false, 3)]
-    public async Task Small_searches_and_older_nodes_return_the_fields_at_once(int candidates, bool knowsAddresses, int searches)
+    [Fact]
+    public async Task Small_searches_return_the_fields_at_once()
     {
         await using var world = new Harness();
-        world.Node.KnowsAddresses = knowsAddresses;
-        await SearchAsync(world, candidates);
-        Assert.Equal((searches, 0), (world.Node.Searches.Count, world.Node.Retrieves.Count));
+        await SearchAsync(world, candidates: 10);
+        Assert.Equal((2, 0), (world.Node.Searches.Count, world.Node.Retrieves.Count));
     }
 
     private static async Task SearchAsync(Harness world, int candidates)

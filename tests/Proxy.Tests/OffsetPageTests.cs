@@ -84,19 +84,16 @@ public sealed class OffsetPageTests
         Assert.Equal(page.Scores.Order(), page.Scores);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Large_fields_are_fetched_for_the_page_only(bool knowsAddresses)
+    [Fact]
+    public async Task Large_fields_are_fetched_for_the_page_only()
     {
         await using var world = await ApproximateAsync();
-        world.Node.KnowsAddresses = knowsAddresses;
         var request = SearchOf("c", [0, 0], 10, ("offset", "50"));
         request.OutputFields.Add("note");
         var page = await SearchAsync(world, request);
 
         Assert.Equal(page.Ids.IntId.Data.Select(id => $"note {id}"), page.FieldsData.Single().Scalars.StringData.Data);
-        Assert.Equal(knowsAddresses ? [10] : [], world.Node.Retrieves.Select(r => r.Addresses.Length));
+        Assert.Equal([10], world.Node.Retrieves.Select(r => r.Addresses.Length));
     }
 
     private static async Task<Harness> ApproximateAsync()

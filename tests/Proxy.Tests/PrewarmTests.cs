@@ -64,16 +64,13 @@ public sealed class PrewarmTests
     }
 
     [Fact]
-    public async Task Older_coordinator_is_reported_and_loads_no_released_partition()
+    public async Task Prewarm_loads_no_released_partition()
     {
         await using var world = new Harness();
         await world.LoadedAsync(Create("c"));
         Ok(await world.Service.CreatePartition(new() { CollectionName = "c", PartitionName = "a" }, world.Call()));
         Ok(await world.Service.ReleasePartitions(new() { CollectionName = "c", PartitionNames = { "a" } }, world.Call()));
         Ok((await PrewarmAsync(world)).Status);
-        world.Coordinator.IgnoresPrewarm = true;
-
-        Refused((await PrewarmAsync(world)).Status, 3000, ErrorCode.UnexpectedError, "upgrade the coordinator");
         Assert.True(world.Catalog.Current.FindCollection("default", "c")!.FindPartition("a")!.IsReleased);
     }
 

@@ -4,7 +4,7 @@ using static MiniMilvus.Proxy.Tests.Wire;
 
 namespace MiniMilvus.Proxy.Tests;
 
-/// <summary>When a Strong read keeps or falls back to a single timestamp (Q1). The fake node ignores cuts, like an older one.</summary>
+/// <summary>When a Strong read keeps or falls back to a single timestamp (Q1).</summary>
 public sealed class ReadCutTests
 {
     [Fact]
@@ -16,9 +16,11 @@ public sealed class ReadCutTests
     }
 
     [Fact]
-    public async Task Request_is_repeated_at_one_timestamp_if_a_node_ignores_the_cut()
+    public async Task Request_is_repeated_at_one_timestamp_if_a_compaction_has_passed_the_cut()
     {
         await using var world = await StartAsync(Pending);
+        world.Node.BeforeAnswer = _ =>
+            world.Node.Searches.Count == 1 ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "purged") : Task.CompletedTask;
         await SearchAsync(world);
         Assert.Equal([2, 0], world.Node.Searches.Select(s => s.Cut.Confirmed.Count));
         Assert.Contains(world.Log.Signals, s => s.AtLeast == world.Node.Searches[1].Guarantee);

@@ -93,7 +93,7 @@ internal sealed class LoadBalancer(TimeProvider time)
     private Move? BestMove(long node, IReadOnlyList<ChannelAssignment> assignments, ChannelAssignment? only = null)
     {
         var own = assignments.Where(a => a.NodeId == node).ToList();
-        // A node of an earlier version reports nothing, and takes no part.
+        // A node that has not reported its load takes no part.
         foreach (var busy in assignments.Where(a => _reportedAt.ContainsKey(a.NodeId)).GroupBy(a => a.NodeId).OrderByDescending(Load))
         {
             var gap = Load(busy) - Load(own);

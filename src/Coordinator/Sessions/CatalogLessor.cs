@@ -51,7 +51,7 @@ internal sealed class CatalogLessor(
         await Task.WhenAll(Find(_ => true).Select(lease => lease.Removed.Task));
     }
 
-    public async ValueTask<bool> AcquireAsync(long id, string process, CancellationToken ct)
+    public async ValueTask AcquireAsync(long id, string process, CancellationToken ct)
     {
         var (lease, key) = (new Lease(id, process), CatalogKeys.Lease(id));
         lock (_lock)
@@ -67,7 +67,6 @@ internal sealed class CatalogLessor(
             await meta.TransactAsync([], [new MetaOperation.Put(key, Encoding.UTF8.GetBytes(process))], _running);
             await objects.PutAsync(key, new(Encoding.UTF8.GetBytes(process)), PutCondition.Always, _running);
             lease.IsRenewable = true;
-            return true;
         }
         finally
         {

@@ -13,7 +13,7 @@ namespace MiniMilvus.Coordinator.Sessions;
 /// </list>
 /// </summary>
 /// <remarks>
-/// A node is monitored from its first heartbeat. Nodes in the coordinator's process and nodes of older versions send none.
+/// A node is monitored from its first heartbeat. Nodes in the coordinator's process send none.
 /// </remarks>
 internal sealed class FailureDetector(TimeSpan timeout, TimeProvider time)
 {

@@ -9,7 +9,7 @@ namespace MiniMilvus.Core.Query;
 /// </summary>
 internal readonly record struct RowAddress(SegmentId Segment, int Row)
 {
-    /// <summary>A read returns addresses as these Int64 output fields. An older query node rejects them with FieldNotFound.</summary>
+    /// <summary>A read returns addresses as these Int64 output fields.</summary>
     public static readonly FieldId SegmentField = new(98), RowField = new(99);
 
     public static RowAddress[] AllOf(ImmutableArray<Column> columns)

@@ -104,7 +104,7 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
         known is null || (known.FailureOf(job) is null) == (error is null)
         || await ReportAsync(new ReportJob(known.Channel, Term, job, error?[..Math.Min(error.Length, ErrorLengthMax)]), ct);
 
-    /// <summary>Returns false if the coordinator rejects the report, as one of release 0.5.0 does during an upgrade.</summary>
+    /// <summary>Returns false if the coordinator rejects the report.</summary>
     public async ValueTask<bool> ReportAsync(SegmentCommit report, CancellationToken ct)
     {
         try

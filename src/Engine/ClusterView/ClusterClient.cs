@@ -30,17 +30,8 @@ internal sealed class ClusterClient(Connections connections, TimeProvider time) 
         CallAsync(address, DescribeTimeout, (client, ct) => client.OpenShardsAsync(request, cancellationToken: ct));
 
     /// <summary>Errors: Unavailable if the peer does not answer within <see cref="ReportTimeout"/>.</summary>
-    public async Task PingAsync(string address)
-    {
-        try
-        {
-            await CallAsync(address, ReportTimeout, (client, ct) => client.PingAsync(new(), cancellationToken: ct));
-        }
-        catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
-        {
-            // An older process has answered that it does not know the call.
-        }
-    }
+    public Task PingAsync(string address) =>
+        CallAsync(address, ReportTimeout, (client, ct) => client.PingAsync(new(), cancellationToken: ct));
 
     private async Task<T> CallAsync<T>(
         string address, TimeSpan timeout, Func<ClusterService.ClusterServiceClient, CancellationToken, AsyncUnaryCall<T>> call)

@@ -1,7 +1,6 @@
 using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Coordinator.Health;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
 using MiniMilvus.Transport;
 
@@ -21,16 +20,9 @@ internal static class LinkWire
             Links = { report.Links.Select(l => new LinkState { Role = l.To.Role, Address = l.To.Address, Silence = l.Silence }) },
             Quorum = report.Quorum,
         };
-        try
-        {
-            var client = new ClusterService.ClusterServiceClient(coordinator);
-            var reply = await RpcErrors.CallAsync(client.ReportLinksAsync(request, cancellationToken: ct), ct);
-            return reply.Problem.Length == 0 ? null : new Verdict(reply.Problem, reply.IsReplaceable);
-        }
-        catch (MiniMilvusException e) when (e.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
-        {
-            return null; // An older coordinator has answered.
-        }
+        var client = new ClusterService.ClusterServiceClient(coordinator);
+        var reply = await RpcErrors.CallAsync(client.ReportLinksAsync(request, cancellationToken: ct), ct);
+        return reply.Problem.Length == 0 ? null : new Verdict(reply.Problem, reply.IsReplaceable);
     }
 
     public static LinkReport FromWire(ReportLinksRequest request) => new(

@@ -32,7 +32,7 @@ internal sealed class ReplicaGraphs(CatalogView catalog, Func<string, IGrowingGr
             }
             catch (Exception e) when (e is MiniMilvusException || (e is OperationCanceledException && !ct.IsCancellationRequested))
             {
-                continue; // It has ended, hangs or is of an older release.
+                continue; // It has ended or hangs.
             }
         }
 

@@ -15,7 +15,7 @@ internal sealed class CacheCheck(HostOptions options, IClusterPeers peers)
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Returns null for a node without a cache, such as one of an older release.</summary>
+    /// <summary>Returns null for a node without a cache.</summary>
     public async Task<HealthFinding?> RunAsync(NodeSession node, CancellationToken ct)
     {
         var what = $"cache of node {node.NodeId}";

@@ -35,16 +35,13 @@ internal sealed class PrewarmHandler(Catalog catalog, IQueryRouter router)
             ResourceGroups = [.. request.ResourceGroups],
             Fields = [.. request.LoadFields],
             SkipsDynamicField = request.SkipLoadDynamicField,
-            // An older coordinator sees an ordinary load, which without names would load the released partitions too.
-            Partitions = before.IsLoaded ? [.. Catalog.PartitionsOf(before).Where(p => !p.IsReleased).Select(p => p.Name)] : [],
         }, ct);
 
         var after = Catalog.Require(catalog.Current, database, before.Id);
         Retriever.CheckLoaded(after);
-        return after.Prewarm is { } recorded && recorded != before.Prewarm
+        return after.Prewarm is { } recorded
             ? new PrewarmResponse { Status = StatusMapper.Success(), TaskID = new PrewarmTaskId(after.Id, recorded.At).ToString() }
-            : throw MiniMilvusException.Invalid(ErrorReason.NotSupported,
-                $"collection '{after.Name}' is loaded, but the coordinator did not record the prewarm request; upgrade the coordinator");
+            : throw MiniMilvusException.Unavailable($"collection '{after.Name}' was released during the prewarm request; try again");
     }
 
     public async ValueTask<DescribePrewarmTaskResponse> DescribeAsync(DescribePrewarmTaskRequest request, CancellationToken ct)
@@ -83,7 +80,7 @@ internal sealed class PrewarmHandler(Catalog catalog, IQueryRouter router)
                 $"prewarm task {task} not found: collection '{other.Name}' has had no such request since it was loaded"),
         };
 
-    /// <summary>A node is warm only once it has loaded the collection. An older node with a local folder reports nothing else.</summary>
+    /// <summary>A node is warm only once it has loaded the collection.</summary>
     private static PrewarmProgress ProgressOf(LoadStatus status, Timestamp requested) => status switch
     {
         { ProgressPercent: < Whole, Failure: { } failure } => new(requested, status.ProgressPercent, failure.Message),

@@ -19,9 +19,7 @@ internal sealed class QueryFanOut(
     IQueryRouter router, IStreamingClient streaming, ReadFloors floors, ProxyOptions options, TimeProvider time,
     ILogger<QueryFanOut> logger)
 {
-    /// <summary>
-    /// How long to wait before sending a skipped signal after all. A query node may have restarted, or may not support cuts.
-    /// </summary>
+    /// <summary>How long to wait before sending a skipped signal after all. A query node may have restarted.</summary>
     private static readonly TimeSpan s_signalDelay = TimeSpan.FromMilliseconds(20);
 
     /// <summary>How often reads without a recent guarantee ask a log for a tick.</summary>
@@ -47,7 +45,7 @@ internal sealed class QueryFanOut(
         var signals = isReached ? Task.CompletedTask : SignalAsync(collection, guarantee, GiveUp, stop.Token);
         try
         {
-            var reading = _replicas.ReadAsync(collection, at, at.Cut.IsNone ? read : read with { AskAsync = AskAtCutAsync }, stop.Token);
+            var reading = _replicas.ReadAsync(collection, at, read, stop.Token);
             if (isReached && guarantee > Timestamp.Eventually && !reading.IsCompleted
                 && await Task.WhenAny(reading, Task.Delay(s_signalDelay, time, stop.Token)) != reading)
             {
@@ -81,12 +79,6 @@ internal sealed class QueryFanOut(
             full = noTick;
             stop.Cancel();
         }
-
-        // A node that ignores the cut returns later rows, which the other reads of the request might not see.
-        async ValueTask<T> AskAtCutAsync(QueryTarget target, ReadPoint point, CorpusStatistics? statistics, CancellationToken token) =>
-            await read.AskAsync(target, point, statistics, token) is var result && target.Channels.All(c => result.Snapshot <= point.At(c))
-                ? result
-                : throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, $"{target.Node} cannot read at confirmed ticks");
     }
 
     /// <summary>An owner publishes a tick before it acknowledges the write, so a read at that tick needs no signal.</summary>

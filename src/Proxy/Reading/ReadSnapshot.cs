@@ -27,8 +27,8 @@ internal sealed class ReadSnapshot(ReadPoint point)
 }
 
 /// <summary>
-/// A query node cannot read at the given point: a compaction has passed it (Q7), or the node does not support cuts. Asking again would not
-/// help, so the request must choose another point.
+/// A query node cannot read at the given point: a compaction has passed it (Q7). Asking again would not help, so the request must choose
+/// another point.
 /// </summary>
 internal sealed class UnreadablePointException(MiniMilvusException error) : Exception(error.Message, error)
 {

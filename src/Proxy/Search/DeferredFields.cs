@@ -52,7 +52,7 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> all, ImmutableArray
             Partitions = searches.All(s => s.Partitions.IsEmpty) ? []
                 : [.. searches.SelectMany(s => s.Partitions.IsEmpty ? [PartitionId.All] : s.Partitions).Distinct()],
             Addresses = [.. addresses.Distinct()],
-            Limit = addresses.Length, // An older node ignores the addresses, and reads this many keys before it fails.
+            Limit = addresses.Length,
             OutputFields = [collection.Schema.PrimaryKey.Id, RowAddress.SegmentField, RowAddress.RowField, .. fields],
         }, snapshot, ct);
         var positions = new Dictionary<RowAddress, int>(addresses.Length);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
@@ -30,18 +29,11 @@ internal sealed class HybridSearcher(Searcher searcher, GroupedSearcher grouped,
     public async ValueTask<SearchResult> SearchAsync(HybridPlan plan, ReadSnapshot snapshot, CancellationToken ct)
     {
         var deferred = snapshot.IsRetry ? null : plan.Deferred;
-        try
-        {
-            var searches = await ReadQueryVectorsAsync(plan, deferred, snapshot, ct);
-            var hits = await SearchAllAsync(plan, searches, snapshot, ct);
-            var ranked = plan.Ranking.Rank(
-                hits, [.. searches.Select(s => s.Plan.Metric)], searches[0].Queries.Count, plan.Offset, plan.Limit, ct);
-            return deferred is null ? ranked : await deferred.FetchAsync(ranked, searches, retriever, snapshot, ct);
-        }
-        catch (MiniMilvusException e) when (deferred is not null && e.Reason == ErrorReason.FieldNotFound)
-        {
-            throw new StaleAddressException(); // A query node of an earlier release has no addresses.
-        }
+        var searches = await ReadQueryVectorsAsync(plan, deferred, snapshot, ct);
+        var hits = await SearchAllAsync(plan, searches, snapshot, ct);
+        var ranked = plan.Ranking.Rank(
+            hits, [.. searches.Select(s => s.Plan.Metric)], searches[0].Queries.Count, plan.Offset, plan.Limit, ct);
+        return deferred is null ? ranked : await deferred.FetchAsync(ranked, searches, retriever, snapshot, ct);
     }
 
     private async ValueTask<PreparedSearch[]> ReadQueryVectorsAsync(

@@ -1,4 +1,3 @@
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
@@ -36,15 +35,8 @@ internal sealed class OffsetPages(Retriever retriever, ProxyOptions options)
         var deferred = snapshot.IsRetry ? null : DeferredFieldsOf(search, functions, limits);
         var staged = deferred is null ? search : search with { Fields = deferred.Early, LaterFields = deferred.Later };
         var prefersSmall = search.Plan.Metric.IsDistance() && functions.Decay is null;
-        try
-        {
-            var page = await CutAsync(staged, limits, prefersSmall, searchAsync, ct);
-            return deferred is null ? page : await deferred.FetchAsync(page, [search], retriever, snapshot, ct);
-        }
-        catch (MiniMilvusException e) when (deferred is not null && e.Reason == ErrorReason.FieldNotFound)
-        {
-            throw new StaleAddressException(); // A query node of an earlier release has no addresses.
-        }
+        var page = await CutAsync(staged, limits, prefersSmall, searchAsync, ct);
+        return deferred is null ? page : await deferred.FetchAsync(page, [search], retriever, snapshot, ct);
     }
 
     private List<int> StageLimits(PreparedSearch search, RankFunctions functions)

@@ -24,7 +24,6 @@ internal sealed class CatalogLease(CatalogView view, ICatalogLessor lessor, Func
     private readonly Lock _lock = new();
     private Task _markerCheck = Task.CompletedTask;
     private volatile Grant? _grant;
-    private volatile bool _isExempt = hasMarker is null;
 
     public ICatalogLessor Lessor => lessor;
 
@@ -35,7 +34,7 @@ internal sealed class CatalogLease(CatalogView view, ICatalogLessor lessor, Func
 
     /// <summary>The id of the valid lease, if any. While it stays the same, no change is acknowledged without this proxy.</summary>
     public long? Held =>
-        _isExempt && Ownership?.IsHeld != false ? 0 : _grant is { } grant && grant.Renewal.IsWithin(Duration) ? grant.Id : null;
+        hasMarker is null && Ownership?.IsHeld != false ? 0 : _grant is { } grant && grant.Renewal.IsWithin(Duration) ? grant.Id : null;
 
     /// <summary>Returns when the view shows every change that was acknowledged before the call. Otherwise throws Unavailable.</summary>
     public ValueTask RequireAsync(CancellationToken ct) => Held is null ? RecoverAsync(ct) : default;
@@ -48,8 +47,8 @@ internal sealed class CatalogLease(CatalogView view, ICatalogLessor lessor, Func
         {
             for (; ; id++)
             {
-                await TryAsync(async () => _isExempt = !await lessor.AcquireAsync(id, process, ct));
-                for (var isKnown = !_isExempt; isKnown;)
+                await TryAsync(() => lessor.AcquireAsync(id, process, ct));
+                for (var isKnown = true; isKnown;)
                 {
                     await RetryAsync(async () => isKnown = await RenewAsync(id, ct), ct);
                 }

@@ -12,13 +12,9 @@ internal sealed class AllocationBatcher(CoordinatorService.CoordinatorServiceCli
     /// <summary>In a batch's response: send this request alone, which also yields its own error.</summary>
     public const ulong SendAlone = 0;
 
-    /// <summary>How long to send requests alone after a coordinator of an earlier version has rejected a batch.</summary>
-    private static readonly TimeSpan s_unsupportedTime = TimeSpan.FromMinutes(1);
-
     private readonly Lock _lock = new();
     private List<(Allocation Request, TaskCompletionSource<ulong> First)> _waiting = [];
     private bool _isSending;
-    private long? _unsupportedAt;
 
     /// <summary>The first timestamp or id. Fails like a call of its own, so that each caller retries within its own time limit.</summary>
     public AsyncUnaryCall<ulong> Allocate(Allocation request, CancellationToken ct) =>
@@ -54,7 +50,7 @@ internal sealed class AllocationBatcher(CoordinatorService.CoordinatorServiceCli
                 var firsts = await SendAsync(new AllocateBatchRequest { Allocations = { batch.Select(w => w.Request) } });
                 foreach (var (index, waiting) in batch.Index())
                 {
-                    waiting.First.TrySetResult(firsts?[index] ?? SendAlone);
+                    waiting.First.TrySetResult(firsts[index]);
                 }
             }
             catch (Exception e)
@@ -74,25 +70,11 @@ internal sealed class AllocationBatcher(CoordinatorService.CoordinatorServiceCli
         }
     }
 
-    /// <returns>Null if the coordinator does not support batches.</returns>
-    private async Task<IList<ulong>?> SendAsync(AllocateBatchRequest request)
+    private async Task<IList<ulong>> SendAsync(AllocateBatchRequest request)
     {
-        if (_unsupportedAt is { } at && time.GetElapsedTime(at) < s_unsupportedTime)
-        {
-            return null;
-        }
-
         // No caller may cancel a shared call, so it needs a limit of its own (W13).
         using var timeout = new CancellationTokenSource(TransportLimits.CoordinatorWait, time);
-        try
-        {
-            using var call = client.AllocateBatchAsync(request, cancellationToken: timeout.Token);
-            return (await call.ResponseAsync).Firsts;
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            _unsupportedAt = time.GetTimestamp();
-            return null;
-        }
+        using var call = client.AllocateBatchAsync(request, cancellationToken: timeout.Token);
+        return (await call.ResponseAsync).Firsts;
     }
 }

@@ -120,7 +120,7 @@ internal sealed class CoordinatorSession
         }
         catch (MiniMilvusException)
         {
-            return true; // An older coordinator has no heartbeats, and a broken connection ends the session's own call too.
+            return true; // A broken connection ends the session's own call too.
         }
     }
 
@@ -130,11 +130,6 @@ internal sealed class CoordinatorSession
         var connection = await ConnectAsync(ct);
         try
         {
-            if (connection.ResponseStream.Current.NodeId != Node)
-            {
-                throw MiniMilvusException.Fenced($"node {Node}: an older coordinator treats it as a new node");
-            }
-
             using var turn = await _gate.EnterAsync(ct);
             foreach (var (channel, position) in _positions)
             {

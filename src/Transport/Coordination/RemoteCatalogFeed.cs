@@ -25,12 +25,7 @@ internal sealed class RemoteCatalogFeed(CallInvoker invoker, string address) : I
             // If FlushAllAsync ends the call, this throws Unavailable, and the view lists the catalog again.
             while (await RemoteStream.MoveNextAsync(call.ResponseStream, ct))
             {
-                // A coordinator of an earlier version assigns no id. It sends every revision, so there is nothing to request.
-                if (call.ResponseStream.Current.WatchId is not 0 and var id)
-                {
-                    flushing ??= FlushAllAsync(id, awaited, stop);
-                }
-
+                flushing ??= FlushAllAsync(call.ResponseStream.Current.WatchId, awaited, stop);
                 yield return RemoteMetaStore.FromWire(call.ResponseStream.Current);
             }
         }

@@ -104,15 +104,8 @@ internal sealed class RemoteCoordinator(CallInvoker invoker, TimeProvider time, 
     public async ValueTask<ChannelAssignment?> ReportLoadAsync(long nodeId, IReadOnlyDictionary<PChannel, long> rates, CancellationToken ct)
     {
         var request = new ReportLoadRequest { NodeId = nodeId, Rates = { rates.ToDictionary(r => r.Key.Name, r => r.Value) } };
-        try
-        {
-            var response = await RpcErrors.CallAsync(_assignments.ReportLoadAsync(request, cancellationToken: ct), ct);
-            return response.Suggested is null ? null : AssignmentGrpcService.FromWire(response.Suggested);
-        }
-        catch (MiniMilvusException e) when (e.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
-        {
-            return null; // A coordinator of an earlier version balances by count only.
-        }
+        var response = await RpcErrors.CallAsync(_assignments.ReportLoadAsync(request, cancellationToken: ct), ct);
+        return response.Suggested is null ? null : AssignmentGrpcService.FromWire(response.Suggested);
     }
 
     public async ValueTask LeaveAsync(long nodeId, CancellationToken ct) =>

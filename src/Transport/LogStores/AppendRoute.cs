@@ -9,7 +9,7 @@ namespace MiniMilvus.Transport;
 
 /// <summary>
 /// How appends reach one log store: through a connection of their own, which costs a fraction of HTTP/2, or through a gRPC stream while the
-/// store is of a version without it, or its port cannot be reached from this machine.
+/// store names no port for it, or that port cannot be reached from this machine.
 /// </summary>
 /// <param name="host">Of the store.</param>
 /// <param name="rolePort">The port in the store's address, which identifies it to the relay of <c>cluster up</c>.</param>
@@ -90,13 +90,14 @@ internal sealed class AppendRoute(
         {
             opened = await client.OpenAppendsAsync(new OpenAppendsRequest { Store = id }, cancellationToken: limit.Token);
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            return null;
-        }
         catch (RpcException e)
         {
             throw RpcErrors.FromRpc(e);
+        }
+
+        if (opened.Port == 0)
+        {
+            return null;
         }
 
         try

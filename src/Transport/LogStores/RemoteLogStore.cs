@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts.Internal.LogStore;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Woodpecker.LogStore;
 
 namespace MiniMilvus.Transport;
@@ -45,15 +44,8 @@ internal sealed class RemoteLogStore(CallInvoker invoker, string address, string
     public async ValueTask<ReplicaEnd> LocateAsync(ReplicaId replica, long entry, CancellationToken ct)
     {
         var request = new LocateRequest { Store = id, Log = replica.Log, Segment = replica.Segment, Entry = entry };
-        try
-        {
-            var boundary = await RpcErrors.CallAsync(_client.LocateAsync(request, cancellationToken: ct), ct);
-            return new ReplicaEnd(boundary.Entries, boundary.Offset);
-        }
-        catch (MiniMilvusException e) when (e.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
-        {
-            return default; // The store runs an older release.
-        }
+        var boundary = await RpcErrors.CallAsync(_client.LocateAsync(request, cancellationToken: ct), ct);
+        return new ReplicaEnd(boundary.Entries, boundary.Offset);
     }
 
     public async ValueTask RemoveAsync(ReplicaId replica, CancellationToken ct) =>

@@ -79,22 +79,6 @@ public sealed class AllocationBatchTests
         Assert.Equal(1, world.Steps.Run(next).Count);
     }
 
-    [Fact]
-    public void Coordinator_without_batches_gets_single_requests()
-    {
-        using var world = new RemoteWorld();
-        world.Network.IsOldServer = true;
-        var remote = world.Connect();
-
-        var first = world.Steps.Run(remote.AllocateTimestampsAsync(1, default));
-        var second = world.Steps.Run(remote.AllocateTimestampsAsync(1, default));
-        world.Steps.Run(remote.AllocateIdsAsync(1, default));
-
-        Assert.True(first.First < second.First);
-        var calls = world.Network.Calls;
-        Assert.Equal((1, 2, 1), (calls["AllocateBatch"], calls["AllocateTimestamps"], calls["AllocateIds"]));
-    }
-
     private static TaskCompletionSource HoldReplies(RemoteWorld world)
     {
         var reply = new TaskCompletionSource();

@@ -128,20 +128,6 @@ public sealed class CatalogLeaseTests
         cluster.Run(moving);
     }
 
-    [Fact]
-    public void Proxy_needs_a_lease_only_once_the_coordinator_is_upgraded()
-    {
-        using var cluster = new Cluster();
-        var proxy = cluster.Join(isOldServer: true);
-        cluster.Run(proxy.Lease.Lessor.AwaitProxiesAsync(1, default).AsTask());
-        Assert.Equal(0, proxy.Lease.Held);
-
-        proxy.Network.IsOldServer = false;
-        cluster.Pass(seconds: 5);
-
-        Assert.True(proxy.Lease.Held > proxy.FirstId);
-    }
-
     private sealed record Proxy(long FirstId, FakeNetwork Network, CatalogView View, CatalogLease Lease, CancellationTokenSource Stop)
     {
         public string Target => View.Current.FindCollection("default", "c")!.Name;
@@ -183,9 +169,9 @@ public sealed class CatalogLeaseTests
             _ = Lessor.RunAsync(_coordinator.Token);
         }
 
-        public Proxy Join(bool watchHangs = false, bool isOldServer = false)
+        public Proxy Join(bool watchHangs = false)
         {
-            var network = new FakeNetwork { IsOldServer = isOldServer };
+            var network = new FakeNetwork();
             MetaService.BindService(network.Binder, _meta);
             CoordinatorService.BindService(network.Binder, new CoordinatorGrpcService(World.Role, () => Lessor));
             var view = new CatalogView(new CountingMeta(new RemoteMetaStore(network)) { IsWatchSilent = true }, World.Steps.Time)

@@ -96,15 +96,12 @@ public sealed class CatalogRelayTests
         Assert.Empty(world.Steps.Run(view.RefreshAsync(default)).Checkpoints);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Everything_is_delivered_if_the_watcher_or_the_coordinator_is_of_an_earlier_version(bool isOldServer)
+    [Fact]
+    public void Everything_is_delivered_to_a_watcher_without_a_feed()
     {
         using var world = new RemoteWorld();
-        world.Network.IsOldServer = isOldServer;
         var shard = world.Create("c", 1)[0];
-        var view = world.Watch(isOldServer ? "proxy" : null);
+        var view = world.Watch(null);
 
         Checkpoint(world, shard, 5);
         var revision = world.Put(CatalogKeys.Reader(shard.PChannel, 1), "0/5"u8.ToArray());

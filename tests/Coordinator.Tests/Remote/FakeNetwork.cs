@@ -11,9 +11,6 @@ internal sealed class FakeNetwork : CallInvoker
 
     public ServiceBinderBase Binder => new HandlerBinder(_handlers);
 
-    /// <summary>Whether the server behaves like an earlier version, without batches, selective watches or load reports.</summary>
-    public bool IsOldServer { get; set; }
-
     /// <summary>Calls fail, and so does a stream at its next message.</summary>
     public bool IsCut { get; set; }
 
@@ -42,12 +39,6 @@ internal sealed class FakeNetwork : CallInvoker
         async Task<TResponse> CallAsync()
         {
             ThrowIfCut();
-            if (IsOldServer && method.Name is "AllocateBatch" or "FlushWatch" or "ReportLoad" or "AcquireCatalogLease"
-                or "ReleaseCatalogLease" or "AwaitProxies")
-            {
-                throw new RpcException(new Status(StatusCode.Unimplemented, method.Name));
-            }
-
             try
             {
                 var handler = (UnaryServerMethod<TRequest, TResponse>)_handlers[method.FullName];
@@ -65,11 +56,6 @@ internal sealed class FakeNetwork : CallInvoker
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
-        if (IsOldServer && request is WatchRequest watch)
-        {
-            watch.IsSelective = false;
-        }
-
         var ended = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken);
         var stream = new Pipe<TResponse>(this);
         _ = stream.ServeAsync(((ServerStreamingServerMethod<TRequest, TResponse>)_handlers[method.FullName])(

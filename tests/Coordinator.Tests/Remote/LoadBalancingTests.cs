@@ -65,14 +65,6 @@ public sealed class LoadBalancingTests
         Assert.Equal(1, history[0].Zip(history[^1], (first, last) => last.Term.Value - first.Term.Value).Max());
     }
 
-    [Fact]
-    public void Coordinator_of_an_earlier_version_suggests_nothing()
-    {
-        using var cluster = new Cluster(4);
-        cluster.World.Network.IsOldServer = true;
-        Assert.Equal(0, cluster.Run([8, 6, 1, 0], reports: 2 * ReportsPerMinute));
-    }
-
     private sealed class Cluster : IDisposable
     {
         private readonly RemoteCoordinator _remote;

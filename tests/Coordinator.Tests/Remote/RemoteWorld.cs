@@ -44,7 +44,7 @@ internal sealed class RemoteWorld : IDisposable
 
     public RemoteCoordinator Connect() => new(Network, Steps.Time, e => Assert.Fail($"session lost: {e}"), NullLogger.Instance);
 
-    /// <param name="address">Null for a process of an earlier version, which watches everything.</param>
+    /// <param name="address">Null for a view without a feed, which watches everything.</param>
     public CatalogView Watch(string? address)
     {
         var view = new CatalogView(new RemoteMetaStore(Network), Steps.Time)

@@ -27,46 +27,30 @@ public sealed class ScaleTests(ITestOutputHelper output)
 
     private sealed record Counts(int Allocations, int OtherCalls, int WatchMessages, int WatchEvents, int StoreWatches, int StoreWrites);
 
-    /// <summary>The earlier protocol is only a baseline and is slow to simulate, so it runs with MINIMILVUS_LONG=1.</summary>
-    public static TheoryData<bool> IsOldProtocol => Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? [false, true] : [false];
-
-    [Theory]
-    [MemberData(nameof(IsOldProtocol))]
-    public void Messages_per_second_with_100_nodes_and_1000_shards(bool isOldProtocol)
+    [Fact]
+    public void Messages_per_second_with_100_nodes_and_1000_shards()
     {
-        const int Nodes = Logs + DataNodes + QueryNodes + Proxies;
-
-        var counts = Simulate(isOldProtocol);
+        var counts = Simulate();
 
         Assert.InRange(counts.OtherCalls, Shards, Shards * 3 / 2);
-        if (isOldProtocol)
-        {
-            Assert.Equal(((Proxies * ReadsPerStep) + Logs) * StepsPerSecond, counts.Allocations);
-            Assert.Equal(Nodes * counts.StoreWrites, counts.WatchEvents);
-            Assert.Equal(1 + Nodes + Logs, counts.StoreWatches);
-        }
-        else
-        {
-            // A proxy's first read goes alone, and then its reads share one call per step.
-            Assert.Equal(((Proxies + Logs) * StepsPerSecond) + Proxies, counts.Allocations);
-            // A checkpoint goes to three nodes. Two logs are truncated, and each refresh delivers the held checkpoints in one message.
-            Assert.Equal((3 * Shards) + 2, counts.WatchMessages);
-            Assert.InRange(counts.WatchEvents, 3 * Shards, 5 * Shards);
-            Assert.Equal(1, counts.StoreWatches);
-        }
+        // A proxy's first read goes alone, and then its reads share one call per step.
+        Assert.Equal(((Proxies + Logs) * StepsPerSecond) + Proxies, counts.Allocations);
+        // A checkpoint goes to three nodes. Two logs are truncated, and each refresh delivers the held checkpoints in one message.
+        Assert.Equal((3 * Shards) + 2, counts.WatchMessages);
+        Assert.InRange(counts.WatchEvents, 3 * Shards, 5 * Shards);
+        Assert.Equal(1, counts.StoreWatches);
     }
 
-    private Counts Simulate(bool isOldProtocol)
+    private Counts Simulate()
     {
         using var world = new RemoteWorld(Logs);
-        world.Network.IsOldServer = isOldProtocol;
         var (streaming, data, query, proxies, shards) = Start(world);
         var catalog = world.Catalog.Current;
         var terms = world.Role.PChannels.ToDictionary(
             c => c, c => world.Steps.Run(world.Role.AcquireDataChannelAsync(catalog.DataNodeOf(c)!.NodeId, c, default)));
         foreach (var node in proxies.Concat(streaming.Values))
         {
-            world.Steps.Run(node.Coordinator.AllocateTimestampsAsync(1, default)); // Finds out whether batches are supported.
+            world.Steps.Run(node.Coordinator.AllocateTimestampsAsync(1, default)); // The first call also stores the limit of the oracle.
         }
 
         world.Network.ResetCounts();

@@ -59,10 +59,14 @@ internal sealed class SimChannel(SimNetwork network, SimProcess caller, string c
             object[] arguments = stream.IsUnary ? [input, context] : [input, new Writer<TResponse>(stream, isServer: true), context];
             try
             {
-                // Simulated log stores have no append port, so writers use the gRPC stream.
-                var service = method.Name == "OpenAppends"
-                    ? throw new RpcException(new Status(StatusCode.Unimplemented, ""))
-                    : listener.FindService(method.ServiceName);
+                if (method.Name == "OpenAppends")
+                {
+                    // Simulated log stores have no append port, so writers use the gRPC stream.
+                    stream.Respond(new Contracts.Internal.LogStore.OpenAppendsResponse());
+                    return;
+                }
+
+                var service = listener.FindService(method.ServiceName);
                 var handler = service.GetType().GetMethod(method.Name)!;
                 var call = (Task)handler.Invoke(service, BindingFlags.DoNotWrapExceptions, null, arguments, null)!;
                 await call;
