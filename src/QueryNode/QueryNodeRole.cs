@@ -358,7 +358,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
             view.Dispose();
             point = !point.IsExact ? ReadPoint.AtLeast(view.Horizon)
-                : throw MiniMilvusException.Unavailable(ErrorReason.NotRetained,
+                : throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged,
                     $"snapshot read at {point.Timestamp}: rows deleted up to {view.Horizon} have been purged; retry the read");
         }
 

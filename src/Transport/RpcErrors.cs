@@ -31,7 +31,7 @@ internal static class RpcErrors
         var trailers = new Metadata
         {
             { KindKey, ((int)e.Kind).ToString(CultureInfo.InvariantCulture) },
-            { ReasonKey, ((int)e.Reason).ToString(CultureInfo.InvariantCulture) },
+            { ReasonKey, ErrorWire.ReasonOf(e).ToString(CultureInfo.InvariantCulture) },
         };
         return new RpcException(new Status(code, Shorten(e.Message)), trailers);
     }
@@ -58,7 +58,7 @@ internal static class RpcErrors
         if (int.TryParse(e.Trailers.GetValue(KindKey), NumberStyles.None, CultureInfo.InvariantCulture, out var kind)
             && int.TryParse(e.Trailers.GetValue(ReasonKey), NumberStyles.None, CultureInfo.InvariantCulture, out var reason))
         {
-            return new MiniMilvusException((ErrorKind)kind, (ErrorReason)reason, e.Status.Detail, e);
+            return ErrorWire.Decode(kind, reason, e.Status.Detail, e);
         }
 
         // A connection that went silent is reported as Internal, with the transport's own exception.

@@ -175,7 +175,7 @@ public sealed class SnapshotTests
         await world.ForkAsync("f", at: at);
         Assert.Equal(segment.ManifestPath, Assert.Single(await world.SegmentsAsync("f")).ManifestPath);
         await world.Role.CommitAsync(new DropSegments(world.Shard, world.Term, world.Source.Id, [segment.Id]), default);
-        Assert.Equal(ErrorReason.NotRetained, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("late", at: at))).Reason);
+        Assert.Equal(ErrorReason.HistoryNotRetained, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("late", at: at))).Reason);
     }
 
     [Fact]
@@ -192,7 +192,7 @@ public sealed class SnapshotTests
 
         await world.ForkAsync("f", at: before[1]);
         Assert.Equal(TimeSpan.FromSeconds(1), TimeToLive.Of((await world.World.FindAsync("f"))!));
-        Assert.Equal(ErrorReason.NotRetained, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("forgotten", at: before[0]))).Reason);
+        Assert.Equal(ErrorReason.HistoryNotRetained, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("forgotten", at: before[0]))).Reason);
     }
 
     [Fact]

@@ -112,6 +112,20 @@ public sealed class CachedCatalogTests
         Assert.Single(world.Log.Appends);
     }
 
+    [Fact]
+    public async Task Rejection_without_a_reason_is_retried_after_a_catalog_change()
+    {
+        await using var world = new Harness();
+        await world.LoadedAsync(Create("c"));
+        await ChangeElsewhereAsync(world, new CreatePartition("default", "c", "p"));
+        var attempts = 0;
+        world.Log.Fate = _ => ++attempts == 1 ? MiniMilvusException.NotFound(ErrorReason.Unspecified, "rejected") : null;
+
+        Ok((await world.Service.Insert(Rows("c", 1, 6), world.Call())).Status);
+
+        Assert.Single(world.Log.Appends);
+    }
+
     /// <summary>Changes the catalog without the proxy hearing of it. The log then checks inserts as a channel's owner does (S11).</summary>
     private static async Task<CollectionRecord> ChangeElsewhereAsync(Harness world, params DdlCommand[] commands)
     {

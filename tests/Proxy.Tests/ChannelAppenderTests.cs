@@ -88,6 +88,14 @@ public sealed class ChannelAppenderTests
     }
 
     [Fact]
+    public async Task Append_that_its_owner_cannot_deduplicate_is_not_repeated()
+    {
+        _owner.Fate = _ => MiniMilvusException.OutcomeUnknown(ErrorReason.CannotDeduplicate, "forgotten");
+        var failure = await Assert.ThrowsAsync<MiniMilvusException>(() => Appender.AppendAsync(Shard, Messages, default).AsTask());
+        Assert.Equal((ErrorReason.CannotDeduplicate, 1), (failure.Reason, _owner.Attempts.Count));
+    }
+
+    [Fact]
     public async Task Append_gives_up_after_repeated_refusals()
     {
         _owner.Fate = _ => MiniMilvusException.Fenced("not mine");

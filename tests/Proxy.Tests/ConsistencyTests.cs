@@ -78,7 +78,7 @@ public sealed class ConsistencyTests
         Assert.Equal((true, new Timestamp(first.SessionTs)), (world.Node.Searches[^1].IsExact, world.Node.Searches[^1].Guarantee));
 
         world.Node.BeforeAnswer = _ =>
-            world.Node.Retrieves[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "gone") : Task.CompletedTask;
+            world.Node.Retrieves[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "gone") : Task.CompletedTask;
         Ok((await world.Service.Query(query, world.Call())).Status);
         Assert.False(world.Node.Retrieves[^1].IsExact);
     }
@@ -96,7 +96,7 @@ public sealed class ConsistencyTests
         await world.Catalog.WaitForRevisionAsync((await world.Meta.TransactAsync([], [put], default)).Revision, default);
 
         world.Node.BeforeAnswer = _ => (world.Node.Retrieves.LastOrDefault()?.IsExact ?? world.Node.Searches[^1].IsExact)
-            ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "gone")
+            ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "gone")
             : Task.CompletedTask;
         var search = SearchOf("c", [1, 2], 3, ("iterator", "True"));
         search.GuaranteeTimestamp = began;
@@ -351,7 +351,7 @@ public sealed class ConsistencyTests
         var query = QueryOf("c", "id > 0");
         query.TravelTimestamp = (await world.Service.Insert(Rows("c", 1, 1), world.Call())).Timestamp;
         world.Node.BeforeAnswer = _ =>
-            world.Node.Retrieves[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "gone") : Task.CompletedTask;
+            world.Node.Retrieves[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "gone") : Task.CompletedTask;
 
         Refused((await world.Service.Query(query, world.Call())).Status, 1100, ErrorCode.IllegalArgument, "no longer retained");
     }

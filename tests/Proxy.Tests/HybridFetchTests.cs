@@ -20,7 +20,7 @@ public sealed class HybridFetchTests
             var isFetch = node is { Retrieves.Count: 1, Searches.Count: 2 };
             node.FirstSegment += isFetch && beforeFetch == "compaction" ? 100 : 0;
             return isFetch && beforeFetch == "purge"
-                ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "purged")
+                ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "purged")
                 : Task.CompletedTask;
         };
         await SearchAsync(world, candidates: 4000);

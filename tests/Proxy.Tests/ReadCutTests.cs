@@ -20,7 +20,7 @@ public sealed class ReadCutTests
     {
         await using var world = await StartAsync(Pending);
         world.Node.BeforeAnswer = _ =>
-            world.Node.Searches.Count == 1 ? throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, "purged") : Task.CompletedTask;
+            world.Node.Searches.Count == 1 ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "purged") : Task.CompletedTask;
         await SearchAsync(world);
         Assert.Equal([2, 0], world.Node.Searches.Select(s => s.Cut.Confirmed.Count));
         Assert.Contains(world.Log.Signals, s => s.AtLeast == world.Node.Searches[1].Guarantee);

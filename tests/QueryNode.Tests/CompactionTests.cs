@@ -140,7 +140,7 @@ public sealed class CompactionTests
         Assert.True(answer.Snapshot >= new Timestamp(world.Base + 100), $"{answer.Snapshot}");
 
         Assert.Equal(new Timestamp(world.Base + 100), (await CountAtCutAsync(100)).Snapshot);
-        Assert.Equal(ErrorReason.NotRetained, (await Assert.ThrowsAsync<MiniMilvusException>(() => CountAtCutAsync(99))).Reason);
+        Assert.Equal(ErrorReason.RowsPurged, (await Assert.ThrowsAsync<MiniMilvusException>(() => CountAtCutAsync(99))).Reason);
 
         async Task<RetrieveResult> CountAtCutAsync(ulong tick) => await world.Node.RetrieveAsync(new RetrieveRequest
         {

@@ -142,7 +142,7 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
         await AppendAsync(Generated(3));
         await TruncateAsync();
         await FailOverAsync();
-        await AssertRejectedAsync(ErrorReason.NotRetained, Generated(1) with { SentAfter = before });
+        await AssertRejectedAsync(ErrorReason.CannotDeduplicate, Generated(1) with { SentAfter = before });
         await AssertRepeatAsync(kept, Generated(2) with { SentAfter = before });
         Assert.Null((await AppendAsync(Generated(4) with { SentAfter = evicted.Tick })).Earlier);
     }
@@ -161,7 +161,7 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
         await TruncateAsync();
         await FailOverAsync();
 
-        await AssertRejectedAsync(ErrorReason.NotRetained, Key(1));
+        await AssertRejectedAsync(ErrorReason.CannotDeduplicate, Key(1));
         _world.Coordinator.Advance(_world.Options.IdempotencyWindow + TimeSpan.FromSeconds(1));
         Assert.Null((await AppendAsync(Key(3))).Earlier);
     }
@@ -181,7 +181,7 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
         }
 
         await FailOverAsync();
-        await AssertRejectedAsync(ErrorReason.NotRetained, Key(2));
+        await AssertRejectedAsync(ErrorReason.CannotDeduplicate, Key(2));
     }
 
     /// <summary>An owner is killed before its file is durable. The next one reads that file and truncates, and the power fails.</summary>

@@ -125,7 +125,7 @@ public sealed class RepeatedAppendTests
         var before = world.Log.Count;
         var refused = await Assert.ThrowsAsync<MiniMilvusException>(
             () => AppendAsync(owner, [OwnerWorld.Rows(0, 1)], new Timestamp(forgotten.Tick.Value - 1)));
-        Assert.Equal((ErrorKind.OutcomeUnknown, ErrorReason.NotRetained, false), (refused.Kind, refused.Reason, refused.IsRetriable));
+        Assert.Equal((ErrorKind.OutcomeUnknown, ErrorReason.CannotDeduplicate, false), (refused.Kind, refused.Reason, refused.IsRetriable));
         Assert.Equal(before, world.Log.Count);
         Assert.True((await AppendAsync(owner, [OwnerWorld.Rows(9, 1)], last.Tick, new AppendId(77, 5))).Tick > last.Tick);
     }

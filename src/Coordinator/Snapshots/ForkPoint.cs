@@ -51,7 +51,7 @@ internal sealed class ForkPoint(DdlContext context)
     {
         if (at < earliest)
         {
-            throw MiniMilvusException.Invalid(ErrorReason.NotRetained,
+            throw MiniMilvusException.Invalid(ErrorReason.HistoryNotRetained,
                 $"collection '{collection.Name}': expected a time at or after {Text(earliest)}, found {Text(at)}: {reason}");
         }
     }

@@ -123,7 +123,7 @@ internal sealed class SnapshotDdl(DdlContext context, CollectionDdl collections,
                 return (source, entry);
             }, commit, ct);
         }
-        catch (MiniMilvusException e) when (isNow && e.Reason == ErrorReason.NotRetained)
+        catch (MiniMilvusException e) when (isNow && e.Reason == ErrorReason.HistoryNotRetained)
         {
             throw MiniMilvusException.Unavailable($"collection '{collection.Name}' discarded rows during the snapshot; try again", e);
         }

@@ -1,6 +1,8 @@
 namespace MiniMilvus.Core.Errors;
 
-/// <summary>The condition behind a failure, one per distinct Milvus code (mapped in Proxy/Errors).</summary>
+/// <summary>
+/// The condition behind a failure. Proxy/Errors maps it to a Milvus code. Its number is sent between processes, so add new ones at the end.
+/// </summary>
 public enum ErrorReason
 {
     Unspecified,
@@ -32,8 +34,8 @@ public enum ErrorReason
     ChannelNotFound,
     SegmentLoadFailed,
 
-    /// <summary>A read at a timestamp whose deleted rows are gone.</summary>
-    NotRetained,
+    /// <summary>A compaction has purged rows that were visible at the timestamp of a read. A later timestamp can be read.</summary>
+    RowsPurged,
 
     /// <summary>A position of the log below the first that remains.</summary>
     Truncated,
@@ -71,4 +73,13 @@ public enum ErrorReason
 
     SnapshotNotFound,
     SnapshotPinned,
+
+    /// <summary>A snapshot or fork names a time before the history that its collection retains.</summary>
+    HistoryNotRetained,
+
+    /// <summary>The owner of a log no longer knows whether it has applied a repeated write. Asking again cannot help.</summary>
+    CannotDeduplicate,
+
+    /// <summary>Some shards have applied a write and others have not. It must not be retried automatically.</summary>
+    PartlyApplied,
 }

@@ -31,6 +31,8 @@ public sealed class MiniMilvusException : Exception
         new(ErrorKind.Unavailable, reason, message, inner);
     public static MiniMilvusException OutcomeUnknown(string message, Exception? inner = null) =>
         new(ErrorKind.OutcomeUnknown, ErrorReason.Unspecified, message, inner);
+    public static MiniMilvusException OutcomeUnknown(ErrorReason reason, string message, Exception? inner = null) =>
+        new(ErrorKind.OutcomeUnknown, reason, message, inner);
     public static MiniMilvusException Corrupted(string message, Exception? inner = null) =>
         new(ErrorKind.Corrupted, ErrorReason.Unspecified, message, inner);
     public static MiniMilvusException Corrupted(ErrorReason reason, string message, Exception? inner = null) =>

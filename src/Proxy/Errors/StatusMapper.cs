@@ -86,7 +86,9 @@ internal static class StatusMapper
         ErrorReason.SnapshotNotFound => (2600, ErrorCode.UnexpectedError),
         ErrorReason.SnapshotPinned => (2601, ErrorCode.UnexpectedError),
         ErrorReason.NotSupported => (NotSupportedCode, ErrorCode.UnexpectedError),
-        ErrorReason.Unspecified => OfKind(error.Kind),
+        ErrorReason.HistoryNotRetained => (1100, ErrorCode.IllegalArgument),
+        ErrorReason.RowsPurged => (UnavailableCode, ErrorCode.NotReadyServe),
+        ErrorReason.PartlyApplied => OfKind(error.Kind), // Not the failed shard's own code, on which an SDK might send all rows again.
         _ => OfKind(error.Kind),
     };
 

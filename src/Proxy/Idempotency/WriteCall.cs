@@ -71,7 +71,7 @@ internal sealed class WriteCall(
         {
             if (await LookUpAsync(former, ct) is (true, var first))
             {
-                return first ?? throw MiniMilvusException.OutcomeUnknown(
+                return first ?? throw MiniMilvusException.OutcomeUnknown(ErrorReason.PartlyApplied,
                     $"the request was partly applied to the collection that '{Name}' named before; repeat it with that collection's name");
             }
         }

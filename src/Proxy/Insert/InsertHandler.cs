@@ -204,7 +204,7 @@ internal sealed class InsertHandler(
         {
             return await write(cached);
         }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Invalid or ErrorKind.NotFound && !ShardWriter.IsPartlyApplied(e))
+        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Invalid or ErrorKind.NotFound && e.Reason != ErrorReason.PartlyApplied)
         {
             if (ReferenceEquals(await catalog.FreshCollectionAsync(database, name, ct), cached))
             {

@@ -91,7 +91,8 @@ internal sealed class Replacement(
         }
 
         MiniMilvusException PartlyApplied(MiniMilvusException cause) => applied.Values.Any(o => o.HasWritten)
-            ? MiniMilvusException.OutcomeUnknown($"the replacement was applied on only some shards; repeat it: {cause.Message}", cause)
+            ? MiniMilvusException.OutcomeUnknown(
+                ErrorReason.PartlyApplied, $"the replacement was applied on only some shards; repeat it: {cause.Message}", cause)
             : cause;
     }
 

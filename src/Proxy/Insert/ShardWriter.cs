@@ -80,13 +80,11 @@ internal sealed class ShardWriter(IStreamingClient streaming, Catalog catalog, P
 
         var written = outcomes.Where(o => o.Failure is null).ToList();
         // Repeated, it would write again what is written: never "nothing happened".
-        throw new MiniMilvusException(first.Kind == ErrorKind.Unavailable ? ErrorKind.OutcomeUnknown : first.Kind, ErrorReason.Unspecified,
+        var kind = first.Kind == ErrorKind.Unavailable ? ErrorKind.OutcomeUnknown : first.Kind;
+        throw new MiniMilvusException(kind, ErrorReason.PartlyApplied,
             $"the request was partly applied: {written.Sum(o => o.Write.Rows)} rows on "
             + $"{string.Join(", ", written.Select(o => o.Write.Channel))} are written; {Reasons(failed)}", first);
     }
-
-    /// <summary>Whether a rejection may be one for which <see cref="Conclude"/> found that other shards accepted their rows.</summary>
-    public static bool IsPartlyApplied(MiniMilvusException rejection) => rejection.Reason == ErrorReason.Unspecified;
 
     private static string Reasons(List<Outcome> failed) =>
         string.Join("; ", failed.Select(o => $"{o.Write.Rows} rows on {o.Write.Channel} failed: {o.Failure!.Message}"));

@@ -146,7 +146,7 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
         {
             return await (target.WhenSilentAsync is null ? ask(target, ct) : UnlessSilentAsync(target, ask, ct));
         }
-        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained)
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.RowsPurged)
         {
             throw new UnreadablePointException(e);
         }

@@ -78,7 +78,7 @@ public sealed class ChannelAppender(
                         await SignalAsync(channel.PChannel, Timestamp.Zero, bounded.Token);
                     }
                 }
-                catch (MiniMilvusException e) when (e is { Kind: ErrorKind.OutcomeUnknown, Reason: not ErrorReason.NotRetained }
+                catch (MiniMilvusException e) when (e is { Kind: ErrorKind.OutcomeUnknown, Reason: not ErrorReason.CannotDeduplicate }
                     || (doubt is not null && e.Kind == ErrorKind.Unavailable))
                 {
                     (doubt, attempt) = (doubt ?? e, attempt with { RepeatedSince = since });

@@ -142,7 +142,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
         }
 
         MiniMilvusException OutcomeUnknown(string reason) =>
-            new(ErrorKind.OutcomeUnknown, ErrorReason.NotRetained, $"pchannel {channel}: {reason}");
+            MiniMilvusException.OutcomeUnknown(ErrorReason.CannotDeduplicate, $"pchannel {channel}: {reason}");
     }
 
     private void Expire(Timestamp now)

@@ -245,9 +245,9 @@ internal sealed class Sequencer(
             return false; // The caller deduplicates this request by its idempotency key (S14).
         }
 
-        // For a first attempt, since is null, so the comparison is false. NotRetained tells the proxy that retrying cannot help.
-        return since < recent.CompleteAbove && request.Done.TrySetException(new MiniMilvusException(
-            ErrorKind.OutcomeUnknown, ErrorReason.NotRetained,
+        // For a first attempt, since is null, so the comparison is false.
+        return since < recent.CompleteAbove && request.Done.TrySetException(MiniMilvusException.OutcomeUnknown(
+            ErrorReason.CannotDeduplicate,
             $"pchannel {channel}: cannot deduplicate a retried append first sent at {since}: "
             + $"only appends above {recent.CompleteAbove} are remembered"));
     }
@@ -318,7 +318,7 @@ internal sealed class Sequencer(
         }
         catch (MiniMilvusException e) when (!isWritten
             && e is { Kind: ErrorKind.Invalid or ErrorKind.NotFound or ErrorKind.Conflict or ErrorKind.Unavailable }
-                or { Reason: ErrorReason.NotRetained })
+                or { Reason: ErrorReason.CannotDeduplicate })
         {
             // The request was rejected before anything was written, so this owner can keep running.
             segments.Restore(request.Channel, saved);

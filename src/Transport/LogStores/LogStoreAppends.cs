@@ -102,7 +102,7 @@ internal sealed class LogStoreAppends(LogStoreService.LogStoreServiceClient clie
                     else
                     {
                         waiting.TrySetException(
-                            new MiniMilvusException((ErrorKind)answer.Kind, (ErrorReason)answer.Reason, answer.Failure));
+                            ErrorWire.Decode(answer.Kind, answer.Reason, answer.Failure));
                     }
                 }
 

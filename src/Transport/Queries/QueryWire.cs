@@ -5,7 +5,6 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using MiniMilvus.Contracts.Internal.Query;
 using MiniMilvus.Core;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -209,7 +208,7 @@ internal static class QueryWire
         }));
         if (s.Failure is { } failure)
         {
-            wire.Failure = new Wire.LoadFailure { Kind = (int)failure.Kind, Reason = (int)failure.Reason, Message = failure.Message };
+            wire.Failure = new Wire.LoadFailure { Kind = (int)failure.Kind, Reason = ErrorWire.ReasonOf(failure), Message = failure.Message };
         }
 
         if (s.Prewarm is { } prewarm)
@@ -231,9 +230,7 @@ internal static class QueryWire
                     new SegmentId(l.Id), new PartitionId(l.Partition), l.IsGrowing, l.Rows, l.Bytes, l.IsIndexed))])
         {
             Prewarm = s.Prewarm is { } p ? new PrewarmProgress(new Timestamp(p.At), p.Percent, p.HasFailure ? p.Failure : null) : null,
-            Failure = s.Failure is { } f
-                ? new MiniMilvusException((ErrorKind)f.Kind, (ErrorReason)f.Reason, f.Message)
-                : null,
+            Failure = s.Failure is { } f ? ErrorWire.Decode(f.Kind, f.Reason, f.Message) : null,
         };
 
     private static Wire.CorpusStatistics? ToWire(Core.Query.CorpusStatistics? s) => s is null ? null : new()

@@ -77,7 +77,8 @@ internal static class StreamingWire
         return UnsafeByteOperations.UnsafeWrap(bytes.WrittenMemory);
     }
 
-    public static Failure ToWire(MiniMilvusException e) => new() { Kind = (int)e.Kind, Reason = (int)e.Reason, Message = e.Message };
+    public static Failure ToWire(MiniMilvusException e) =>
+        new() { Kind = (int)e.Kind, Reason = ErrorWire.ReasonOf(e), Message = e.Message };
 
-    public static MiniMilvusException FromWire(Failure f) => new((ErrorKind)f.Kind, (ErrorReason)f.Reason, f.Message);
+    public static MiniMilvusException FromWire(Failure f) => ErrorWire.Decode(f.Kind, f.Reason, f.Message);
 }
