@@ -17,7 +17,7 @@ internal static class CatalogChecker
         {
             var begun = changes[use.Name].Where(c => c.Begin <= use.End).ToList();
             List<string?> values = [null, .. begun.Select(c => c.Value)];
-            var oldest = begun.FindLastIndex(c => c is { Outcome: Outcome.Succeeded, IsLeased: true } && c.End < use.Begin) + 1;
+            var oldest = begun.FindLastIndex(c => c.Outcome == Outcome.Succeeded && c.End < use.Begin) + 1;
             if (!values.Skip(oldest).Any(value => use.Verb == CatalogVerb.Found ? value == use.Value : value != use.Value))
             {
                 var kind = use.Verb == CatalogVerb.Denied ? "valid login denied"

@@ -12,7 +12,6 @@ public sealed class CatalogCheckerTests
     [InlineData("0-1 set a; 2-9 found a; 3-4 set b")]
     [InlineData("0-1 set a; 2-3 set b ?; 4-5 found b; 6-7 found a")]
     [InlineData("0-1 set a; 2-3 set b !; 4-5 found a; 4-5 denied b")]
-    [InlineData("0-1 set a ~; 2-3 set b ~; 4-5 found a; 4-5 found none; 4-5 denied b")]
     public void Permitted_history_is_accepted(string history) => Assert.Empty(CatalogChecker.Check(Parse(history)));
 
     [Theory]
@@ -21,11 +20,9 @@ public sealed class CatalogCheckerTests
     [InlineData("stale catalog", "0-1 set a; 2-3 set none; 4-5 found a")]
     [InlineData("stale catalog", "0-1 set a; 2-3 set b; 4-5 found a; 6-7 set a")]
     [InlineData("stale catalog", "0-1 set a; 2-3 set b; 4-5 set c ?; 6-7 found a")]
-    [InlineData("stale catalog", "0-1 set a ~; 2-3 set b; 4-5 found a")]
     [InlineData("valid login denied", "0-1 set a; 2-3 set b; 4-5 denied b")]
     [InlineData("valid login denied", "0-1 set a; 2-3 set none !; 4-5 denied a")]
     [InlineData("phantom change", "0-1 set a; 2-3 set b !; 4-5 found b")]
-    [InlineData("phantom change", "0-1 set a ~; 2-3 found b; 4-5 set b ~")]
     [InlineData("unexpected error", "0-1 set a #")]
     public void Violation_is_reported_with_its_kind(string kind, string history) =>
         Assert.StartsWith($"{kind}: ", Assert.Single(CatalogChecker.Check(Parse(history))), StringComparison.Ordinal);
@@ -38,6 +35,5 @@ public sealed class CatalogCheckerTests
         {
             End = TimeSpan.FromSeconds(long.Parse(words[1])),
             Outcome = words[^1] switch { "?" => Outcome.Unknown, "!" => Outcome.Rejected, "#" => Outcome.Unexpected, _ => default },
-            IsLeased = words[^1] != "~",
         };
 }

@@ -22,9 +22,6 @@ internal sealed record CatalogOperation(string Client, CatalogVerb Verb, string 
 
     public string Error { get; init; } = "";
 
-    /// <summary>Whether all proxies had catalog leases when a change began.</summary>
-    public bool IsLeased { get; init; } = true;
-
     public override string ToString() =>
         $"{Begin.TotalSeconds:0.000}-{End.TotalSeconds:0.000} s, {Client}: {Verb} {Name} = {Value ?? "none"} {Outcome} {Error}".TrimEnd();
 }

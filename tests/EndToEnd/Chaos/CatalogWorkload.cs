@@ -121,10 +121,7 @@ internal sealed class CatalogWorkload(Target target, Stopwatch clock) : IAsyncDi
         {
             var client = _clients.Skip(round % _clients.Length).Concat(_clients).First(clients => clients[1].Proxy != _faultyProxy)[1];
             var (name, old, next) = ($"{kind}_{generation}", ValueAt(step), ValueAt(step + 1));
-            var change = new CatalogOperation(client.Name, CatalogVerb.Set, name, next, clock.Elapsed)
-            {
-                IsLeased = target.HasCatalogLeases(),
-            };
+            var change = new CatalogOperation(client.Name, CatalogVerb.Set, name, next, clock.Elapsed);
             var (outcome, error) = await client.TryAsync(
                 () => kind == Alias ? ChangeAliasAsync(client, name, old, next) : ChangeUserAsync(client, name, old, next));
             _history.Enqueue(change = change with { End = clock.Elapsed, Outcome = outcome, Error = error });

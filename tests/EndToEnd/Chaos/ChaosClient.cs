@@ -69,8 +69,7 @@ internal sealed class ChaosClient(string name, Uri proxy, bool usesRest, Target?
         }
         catch (MilvusException e)
         {
-            var isUnknown = e.IsOutcomeUnknown || target?.IsKnownBug(proxy, e.Message) == true;
-            return (e.IsRetriable ? Outcome.Rejected : isUnknown ? Outcome.Unknown : Outcome.Unexpected, e.Message);
+            return (e.IsRetriable ? Outcome.Rejected : e.IsOutcomeUnknown ? Outcome.Unknown : Outcome.Unexpected, e.Message);
         }
         catch (RpcException e)
         {

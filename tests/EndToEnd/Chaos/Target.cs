@@ -11,12 +11,6 @@ internal sealed record Target(IReadOnlyList<Uri> Proxies)
 
     /// <summary>Names the process at an address, differently after each restart. Null if its Bounded reads may go back in time.</summary>
     public Func<Uri, string?> ProcessAt { get; init; } = _ => null;
-
-    /// <summary>False while a coordinator or proxy runs a release without catalog leases (decision 29).</summary>
-    public Func<bool> HasCatalogLeases { get; init; } = () => true;
-
-    /// <summary>Whether an error message from a proxy is a documented bug of its release. The outcome is then unknown.</summary>
-    public Func<Uri, string, bool> IsKnownBug { get; init; } = (_, _) => false;
 }
 
 internal sealed record Credentials(string User, string Password);

@@ -15,22 +15,12 @@ internal sealed class RollingCluster : IAsyncDisposable
     private readonly List<ClusterNode> _nodes;
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly ClusterWorkload _workload;
-    private volatile string? _restarting;
 
     public RollingCluster(ITestOutputHelper output)
     {
         _specs = TestNodes.Layout(_folder.Data, hasServices: false).ToDictionary(spec => spec.Name);
         _nodes = [.. Nodes.Select(name => new ClusterNode(_specs[name], new(_folder.Data)))];
-        var proxies = TestNodes.TargetOf(_nodes);
-        var target = proxies with
-        {
-            HasCatalogLeases = () => _nodes.All(node => node.IsCurrentRelease()),
-
-            // A proxy of release 0.4.0 or earlier fails a call if a stopping streaming node rejects its new stream.
-            IsKnownBug = (proxy, error) => _restarting == "streamingnode-1" && proxies.ProcessAt(proxy) is null
-                && error.Contains("unexpected HttpRequestException: The request was aborted", StringComparison.Ordinal),
-        };
-        (_output, _workload) = (output, new ClusterWorkload(target, seed: 1, _clock));
+        (_output, _workload) = (output, new ClusterWorkload(TestNodes.TargetOf(_nodes), seed: 1, _clock));
     }
 
     /// <summary>In the order of an upgrade.</summary>
@@ -63,7 +53,6 @@ internal sealed class RollingCluster : IAsyncDisposable
     /// <summary>Stops the node with SIGTERM and starts it again under load. Every client must then succeed.</summary>
     public async Task RestartAsync(string node, string executable, params string[] settings)
     {
-        _restarting = node;
         await StopAsync(node);
         await LaunchAsync(node, executable, settings);
         await ProgressAsync(node, includesUsers: node == Nodes[^1]);

@@ -12,27 +12,6 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
 
     private static string Current => ServerProcess.Executable;
 
-    [ConditionalFact<ReleaseBuilds>]
-    public Task Cluster_of_69bf1e6b_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("69bf1e6b", old: 7);
-
-    [LongFact("git", "tar")]
-    public Task Cluster_of_16a4a0ea_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("16a4a0ea", old: 6);
-
-    [LongFact("git", "tar")]
-    public Task Cluster_of_e5a4b98e_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("e5a4b98e", old: 5);
-
-    [LongFact("git", "tar")]
-    public Task Cluster_of_23bdd3ef_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("23bdd3ef", old: 4);
-
-    [LongFact("git", "tar")]
-    public Task Cluster_of_5bf0dced_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("5bf0dced", old: 3);
-
-    [LongFact("git", "tar")]
-    public Task Cluster_of_81b20938_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("81b20938", old: 2);
-
-    [LongFact("git", "tar")]
-    public Task Cluster_of_299dc2ed_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("299dc2ed", old: 1);
-
     [LongFact]
     public async Task Secret_of_a_cluster_with_mutual_TLS_is_rotated_under_load()
     {
@@ -61,10 +40,11 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
         await AssertRejectedAsync(cluster.Command("proxy-2", Current, ["--roleSecret", "new"]), "found a plaintext connection");
     }
 
-    private async Task UpgradeAsync(string release, int old)
+    [ConditionalFact<ReleaseBuilds>]
+    public async Task Cluster_of_69bf1e6b_is_upgraded_under_load_and_then_rejects_that_release()
     {
-        const int New = ProtocolVersion.Current;
-        var previous = await releases.ServerAsync(release);
+        const int Old = ProtocolVersion.Oldest, New = ProtocolVersion.Current;
+        var previous = await releases.ServerAsync("69bf1e6b");
         await using var cluster = new RollingCluster(output);
         await cluster.StartAsync(previous);
         foreach (var node in RollingCluster.Nodes[..^1])
@@ -74,7 +54,7 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
             {
                 var view = await Tools.RunAsync(TimeSpan.FromMinutes(1), ServerProcess.Runner,
                     [Current, "inspect", "cluster", "--address", cluster.Coordinators, .. ClusterWorkload.RoleSecret]);
-                foreach (var (name, version) in new[] { ("logstore-1", New), ("logstore-3", old), ("querynode-1", old) })
+                foreach (var (name, version) in new[] { ("logstore-1", New), ("logstore-3", Old), ("querynode-1", Old) })
                 {
                     Assert.Matches($@"{cluster.AddressOf(name)} +\w+ +{version} ", view.Output);
                 }
@@ -91,7 +71,7 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
         // Only a proxy, which has no session, still runs the previous release.
         await Task.Delay(s_versionDelay * 1.25);
         Assert.DoesNotContain("cluster version is now", cluster.LogOf("coordinator-1") + cluster.LogOf("coordinator-2"));
-        Assert.Contains(old < 3 ? $"expected cluster version 3, found {old}" : "\"code\":0", await CreateWithNewAnalyzerAsync());
+        Assert.Contains($"expected cluster version {New}, found {Old}", await CreateWithNewAnalyzerAsync());
 
         await cluster.RestartAsync("proxy-2", Current);
         await cluster.FinishAsync();
@@ -100,12 +80,12 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
 
         await cluster.StopAsync("querynode-2");
         await AssertRejectedAsync(
-            cluster.Command("querynode-2", previous, []), $"expected protocol version {New} or later, found {old}");
+            cluster.Command("querynode-2", previous, []), $"expected protocol version {New} or later, found {Old}");
         await cluster.FlushAsync(); // The cluster is unaffected.
 
         await cluster.StopAsync("coordinator-1");
         await cluster.StopAsync("coordinator-2");
-        await AssertRejectedAsync(cluster.Command("coordinator-1", previous, []), old == 1 ? $"found version {New}" : $"found {New}");
+        await AssertRejectedAsync(cluster.Command("coordinator-1", previous, []), $"found {New}");
 
         async Task<string> CreateWithNewAnalyzerAsync()
         {
@@ -116,7 +96,7 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
                     {"fieldName": "id", "dataType": "Int64", "isPrimary": true},
                     {"fieldName": "v", "dataType": "FloatVector", "elementTypeParams": {"dim": 2}},
                     {"fieldName": "text", "dataType": "VarChar",
-                     "elementTypeParams": {"max_length": 9, "enable_analyzer": true, "analyzer_version": 3}}]}}
+                     "elementTypeParams": {"max_length": 9, "enable_analyzer": true, "analyzer_version": 4}}]}}
                 """, null, "application/json");
             using var reply = await http.PostAsync(
                 new Uri($"http://{cluster.AddressOf("proxy-1")}/v2/vectordb/collections/create"), request);
