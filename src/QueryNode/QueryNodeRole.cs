@@ -321,11 +321,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         {
             var reached = await _safeTimeWaiter.WaitUntilReachedAsync(shards, point, ct);
             var residencyChanged = _parts.ResidencyChanged.Next;
-            var view = Open(point.IsExact ? point.Timestamp : reached, _catalog.Current);
+            var at = point.IsExact ? point : ReadPoint.Exactly(reached);
+            var view = Open(at, _catalog.Current);
             if (view.IsCatalogStale)
             {
                 view.Dispose();
-                view = Open(view.At, await _catalog.RefreshAsync(ct));
+                view = Open(at, await _catalog.RefreshAsync(ct));
             }
 
             if (isUse)
@@ -362,9 +363,9 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                     $"snapshot read at {point.Timestamp}: rows deleted up to {view.Horizon} have been purged; retry the read");
         }
 
-        ReadView Open(Timestamp at, CatalogSnapshot catalog) => ReadView.Of(
+        ReadView Open(ReadPoint at, CatalogSnapshot catalog) => ReadView.Of(
             shards, request.Partitions, request.IgnoreGrowing, at, record.Schema, Compile(request.Where, record.Schema),
-            TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, point.Cut);
+            TimeToLive.ExpiredAt(record, at.Timestamp), (catalog.FindCollection(record.Id) ?? record).Partitions);
     }
 
     /// <summary>

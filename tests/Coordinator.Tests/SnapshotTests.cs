@@ -192,7 +192,8 @@ public sealed class SnapshotTests
 
         await world.ForkAsync("f", at: before[1]);
         Assert.Equal(TimeSpan.FromSeconds(1), TimeToLive.Of((await world.World.FindAsync("f"))!));
-        Assert.Equal(ErrorReason.HistoryNotRetained, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("forgotten", at: before[0]))).Reason);
+        var forgotten = await FailsAsync(ErrorKind.Invalid, world.ForkAsync("forgotten", at: before[0]));
+        Assert.Equal(ErrorReason.HistoryNotRetained, forgotten.Reason);
     }
 
     [Fact]

@@ -9,7 +9,7 @@ public sealed class QueryWireTests
     [Fact]
     public void Row_addresses_survive_the_wire()
     {
-        var wire = QueryWire.ToWire(new RetrieveRequest { Collection = default, Channels = [], Guarantee = default });
+        var wire = QueryWire.ToWire(new RetrieveRequest { Collection = default, Channels = [], Point = ReadPoint.AtLeast(default) });
         wire.AddressSegments.Add([7, 8]);
         wire.AddressRows.Add([3, 0]);
         Assert.Equal(wire, QueryWire.ToWire(QueryWire.FromWire(wire)));
@@ -25,7 +25,7 @@ public sealed class QueryWireTests
     [Fact]
     public void Order_and_its_confirmation_survive_the_wire()
     {
-        var wire = QueryWire.ToWire(new RetrieveRequest { Collection = default, Channels = [], Guarantee = default });
+        var wire = QueryWire.ToWire(new RetrieveRequest { Collection = default, Channels = [], Point = ReadPoint.AtLeast(default) });
         wire.Order.Add([new() { Field = 101, IsDescending = true }, new() { Field = 102, NullsFirst = true }]);
         Assert.Equal(wire, QueryWire.ToWire(QueryWire.FromWire(wire)));
 
@@ -46,23 +46,37 @@ public sealed class QueryWireTests
             var request = new SearchRequest
             {
                 Collection = default, Channels = [], VectorField = default, Metric = default, TopK = 1, Queries = default, QueryCount = 1,
-                Guarantee = default, Options = (SearchOptions)options,
+                Point = ReadPoint.AtLeast(default), Options = (SearchOptions)options,
             };
             Assert.Equal(options, QueryWire.FromWire(QueryWire.ToWire(request)).Options);
         });
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Read_point_reaches_a_remote_query_node(bool isExact)
+    {
+        var point = ReadPoint.AtLeast(new(9)) with { IsExact = isExact };
+        var query = new RetrieveRequest { Collection = default, Channels = [], Point = point };
+        var search = new SearchRequest
+        {
+            Collection = default, Channels = [], VectorField = default, Metric = default, TopK = 1, Queries = default, QueryCount = 1,
+            Point = point,
+        };
+        Assert.Equal(point, QueryWire.FromWire(QueryWire.ToWire(query)).Point);
+        Assert.Equal(point, QueryWire.FromWire(QueryWire.ToWire(search)).Point);
     }
 
     [Fact]
     public void Cut_reaches_a_remote_query_node()
     {
         var cut = new ReadCut(ReadCut.None.Confirmed.Add(Core.VChannel.Of(new("p_0"), new(1), 0), new(7)));
-        var query = new RetrieveRequest { Collection = default, Channels = [], Guarantee = default, Cut = cut };
+        var query = new RetrieveRequest { Collection = default, Channels = [], Point = new(new(9), cut) };
         var search = new SearchRequest
         {
             Collection = default, Channels = [], VectorField = default, Metric = default, TopK = 1, Queries = default, QueryCount = 1,
-            Guarantee = default, Cut = cut,
+            Point = new(new(9), cut),
         };
-        Assert.Equal(cut.Confirmed.Single(), QueryWire.FromWire(QueryWire.ToWire(query)).Cut.Confirmed.Single());
-        Assert.Equal(cut.Confirmed.Single(), QueryWire.FromWire(QueryWire.ToWire(search)).Cut.Confirmed.Single());
+        Assert.Equal(cut.Confirmed.Single(), QueryWire.FromWire(QueryWire.ToWire(query)).Point.Cut.Confirmed.Single());
+        Assert.Equal(cut.Confirmed.Single(), QueryWire.FromWire(QueryWire.ToWire(search)).Point.Cut.Confirmed.Single());
     }
 }

@@ -100,7 +100,7 @@ public sealed class ReadProfileTests
         var remote = new RemoteQueryNode(connections.Connect(server.Urls.Single()));
         var profile = ReadProfile.Begin(_time);
         var error = await Record.ExceptionAsync(
-            () => remote.RetrieveAsync(new() { Collection = default, Channels = [], Guarantee = default }, ct).AsTask());
+            () => remote.RetrieveAsync(new() { Collection = default, Channels = [], Point = ReadPoint.AtLeast(default) }, ct).AsTask());
         Assert.Equal(expectedError, error?.GetType());
         return profile.Measure();
     }

@@ -91,11 +91,12 @@ public sealed class RemoteFilterTests
             TopK = 1,
             Queries = default,
             QueryCount = 1,
-            Guarantee = default,
+            Point = ReadPoint.AtLeast(default),
             Where = filter,
         };
         await remote.SearchAsync(search, default);
-        await remote.RetrieveAsync(new() { Collection = default, Channels = [], Guarantee = default, Where = filter }, default);
+        await remote.RetrieveAsync(
+            new() { Collection = default, Channels = [], Point = ReadPoint.AtLeast(default), Where = filter }, default);
     }
 
     /// <summary>Like the service of 0.8.0, it has only the methods that take text, and ignores an encoded filter.</summary>

@@ -18,7 +18,7 @@ public sealed class ConsistencyTests
         var request = SearchOf("c", [1, 2], 3);
         (request.ConsistencyLevel, request.GuaranteeTimestamp, request.UseDefaultConsistency) = (level, timestamp, useDefault);
         Ok((await world.Service.Search(request, world.Call())).Status);
-        return world.Node.Searches[^1].Guarantee;
+        return world.Node.Searches[^1].Point.Timestamp;
     }
 
     [Fact]
@@ -67,20 +67,21 @@ public sealed class ConsistencyTests
         var query = QueryOf("c", "id > 0", "id");
         query.QueryParams.Add([Pair("limit", "3"), Pair("iterator", "True")]);
         var first = await world.Service.Query(query, world.Call());
-        Assert.False(world.Node.Retrieves[^1].IsExact);
+        Assert.False(world.Node.Retrieves[^1].Point.IsExact);
         query.GuaranteeTimestamp = first.SessionTs;
         Ok((await world.Service.Query(query, world.Call())).Status);
-        Assert.Equal((true, new Timestamp(first.SessionTs)), (world.Node.Retrieves[^1].IsExact, world.Node.Retrieves[^1].Guarantee));
+        Assert.Equal(Core.Query.ReadPoint.Exactly(new Timestamp(first.SessionTs)), world.Node.Retrieves[^1].Point);
 
         var search = SearchOf("c", [1, 2], 3, ("iterator", "True"));
         search.GuaranteeTimestamp = first.SessionTs;
         Ok((await world.Service.Search(search, world.Call())).Status);
-        Assert.Equal((true, new Timestamp(first.SessionTs)), (world.Node.Searches[^1].IsExact, world.Node.Searches[^1].Guarantee));
+        Assert.Equal(Core.Query.ReadPoint.Exactly(new Timestamp(first.SessionTs)), world.Node.Searches[^1].Point);
 
-        world.Node.BeforeAnswer = _ =>
-            world.Node.Retrieves[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "gone") : Task.CompletedTask;
+        world.Node.BeforeAnswer = _ => world.Node.Retrieves[^1].Point.IsExact
+            ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "gone")
+            : Task.CompletedTask;
         Ok((await world.Service.Query(query, world.Call())).Status);
-        Assert.False(world.Node.Retrieves[^1].IsExact);
+        Assert.False(world.Node.Retrieves[^1].Point.IsExact);
     }
 
     [Fact]
@@ -95,21 +96,23 @@ public sealed class ConsistencyTests
         var put = new MetaOperation.Put(CatalogKeys.Collection(record.Id), CatalogCodec.Encode(record with { Partitions = [whole, part] }));
         await world.Catalog.WaitForRevisionAsync((await world.Meta.TransactAsync([], [put], default)).Revision, default);
 
-        world.Node.BeforeAnswer = _ => (world.Node.Retrieves.LastOrDefault()?.IsExact ?? world.Node.Searches[^1].IsExact)
+        world.Node.BeforeAnswer = _ => (world.Node.Retrieves.LastOrDefault()?.Point.IsExact ?? world.Node.Searches[^1].Point.IsExact)
             ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "gone")
             : Task.CompletedTask;
         var search = SearchOf("c", [1, 2], 3, ("iterator", "True"));
         search.GuaranteeTimestamp = began;
         Ok((await world.Service.Search(search, world.Call())).Status);
         Assert.DoesNotContain(part.Id, world.Node.Searches[0].Partitions);
-        Assert.Equal((true, part.CreatedAt), (world.Node.Searches[^1].Partitions.Contains(part.Id), world.Node.Searches[^1].Guarantee));
+        Assert.Contains(part.Id, world.Node.Searches[^1].Partitions);
+        Assert.Equal(part.CreatedAt, world.Node.Searches[^1].Point.Timestamp);
 
         var query = QueryOf("c", "id > 0", "id");
         query.QueryParams.Add([Pair("limit", "3"), Pair("iterator", "True")]);
         query.GuaranteeTimestamp = began;
         Ok((await world.Service.Query(query, world.Call())).Status);
         Assert.DoesNotContain(part.Id, world.Node.Retrieves[0].Partitions);
-        Assert.Equal((true, part.CreatedAt), (world.Node.Retrieves[^1].Partitions.Contains(part.Id), world.Node.Retrieves[^1].Guarantee));
+        Assert.Contains(part.Id, world.Node.Retrieves[^1].Partitions);
+        Assert.Equal(part.CreatedAt, world.Node.Retrieves[^1].Point.Timestamp);
     }
 
     /// <summary>Its end has a timestamp already, and later pages would see its rows.</summary>
@@ -135,7 +138,7 @@ public sealed class ConsistencyTests
         Ok(page.Status);
         var last = world.Node.Retrieves[^1];
         Assert.Equal((endedBefore ? 2 : 1, endedBefore), (world.Node.Retrieves.Count, last.Partitions.Contains(part.Id)));
-        Assert.True(!endedBefore || (last.IsExact && last.Guarantee.Value == page.SessionTs));
+        Assert.True(!endedBefore || (last.Point.IsExact && last.Point.Timestamp.Value == page.SessionTs));
 
         await SetAsync(part);
         Ok((await world.Service.Search(SearchOf("c", [1, 2], 3, ("search_iter_v2", "true")), world.Call())).Status);
@@ -350,8 +353,9 @@ public sealed class ConsistencyTests
         await world.LoadedAsync(Create("c"));
         var query = QueryOf("c", "id > 0");
         query.TravelTimestamp = (await world.Service.Insert(Rows("c", 1, 1), world.Call())).Timestamp;
-        world.Node.BeforeAnswer = _ =>
-            world.Node.Retrieves[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "gone") : Task.CompletedTask;
+        world.Node.BeforeAnswer = _ => world.Node.Retrieves[^1].Point.IsExact
+            ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "gone")
+            : Task.CompletedTask;
 
         Refused((await world.Service.Query(query, world.Call())).Status, 1100, ErrorCode.IllegalArgument, "no longer retained");
     }

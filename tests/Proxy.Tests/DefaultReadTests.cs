@@ -32,7 +32,7 @@ public sealed class DefaultReadTests
 
         Ok((await world.Service.Search(search, world.Call())).Status);
 
-        Assert.Equal(isFresh, world.Node.Searches[^1].Guarantee >= written);
+        Assert.Equal(isFresh, world.Node.Searches[^1].Point.Timestamp >= written);
     }
 
     [Theory, InlineData("query"), InlineData("count"), InlineData("query iterator"), InlineData("search iterator"), InlineData("hybrid")]
@@ -59,7 +59,7 @@ public sealed class DefaultReadTests
             Ok((await world.Service.Query(query, world.Call())).Status);
         }
 
-        var guarantees = world.Node.Searches.Select(s => s.Guarantee).Concat(world.Node.Retrieves.Select(r => r.Guarantee));
+        var guarantees = world.Node.Searches.Select(s => s.Point.Timestamp).Concat(world.Node.Retrieves.Select(r => r.Point.Timestamp));
         Assert.Equal(written, guarantees.Min());
     }
 
@@ -134,8 +134,8 @@ public sealed class DefaultReadTests
         await SearchAsync(world);
 
         var (first, writtenShard) = (world.Node.Searches[0], Assert.Single(world.Log.Appends).Channel);
-        Assert.Equal(written, first.Cut.At(writtenShard, first.Guarantee));
-        Assert.Equal(confirmed, Assert.Single(first.Cut.Confirmed).Value);
+        Assert.Equal(written, first.Point.Cut.At(writtenShard, first.Point.Timestamp));
+        Assert.Equal(confirmed, Assert.Single(first.Point.Cut.Confirmed).Value);
     }
 
     /// <summary>The proxy has read once, so that only its record of writes can raise a later read.</summary>
@@ -161,6 +161,6 @@ public sealed class DefaultReadTests
         var search = SearchOf("c", [1, 2], 3, parameters);
         search.UseDefaultConsistency = true;
         Ok((await world.Service.Search(search, world.Call())).Status);
-        return world.Node.Searches[^1].Guarantee;
+        return world.Node.Searches[^1].Point.Timestamp;
     }
 }

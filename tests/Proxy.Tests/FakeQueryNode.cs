@@ -65,7 +65,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         var schema = collections(request.Collection).Schema;
         var picked = hits.Select(h => (h.Batch, h.Row)).ToList();
         return new SearchResult(counts.ToImmutable(), Column(schema, schema.PrimaryKey.Id, picked), [.. hits.Select(h => h.Score)],
-            [.. request.OutputFields.Select(f => Column(schema, f, picked))], Timestamp.Later(request.Guarantee, new Timestamp(7)),
+            [.. request.OutputFields.Select(f => Column(schema, f, picked))], Timestamp.Later(request.Point.Timestamp, new Timestamp(7)),
             new SearchCost(rows.Count * request.QueryCount, rows.Count, 1, 0)) { Statistics = request.CountsTerms ? Statistics : null };
     }
 
@@ -76,7 +76,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         var rows = Rows(
             request.Collection, request.Channels, request.Partitions, request.Filter).OrderBy(r => r.Batch.KeyAt(r.Row)).ToList();
         rows.RemoveAll(r => !request.Addresses.IsEmpty && !request.Addresses.Contains(new(new(SegmentOf(r.Batch)), r.Row)));
-        var snapshot = Timestamp.Later(request.Guarantee, new Timestamp(7));
+        var snapshot = Timestamp.Later(request.Point.Timestamp, new Timestamp(7));
         if (request.CountOnly)
         {
             return new RetrieveResult([], rows.Count, snapshot);

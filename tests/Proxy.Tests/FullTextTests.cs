@@ -57,7 +57,7 @@ public sealed class FullTextTests
         var token = (await SearchClusterAsync(nodes, Pair("search_iter_v2", "true"))).SearchIteratorV2Results.Token;
         (node.Statistics, page.CollectionName) = (new(9, 90, [9]) { Weights = default }, "texts");
         node.BeforeAnswer = _ =>
-            node.Searches[^1].IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "purged") : Task.CompletedTask;
+            node.Searches[^1].Point.IsExact ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "purged") : Task.CompletedTask;
         page.SearchParams.Add([Pair("search_iter_v2", "true"), Pair("search_iter_id", token)]);
 
         Ok((await nodes.World.Service.Search(page, nodes.World.Call())).Status);

@@ -43,7 +43,7 @@ public sealed class GroupingTests
         Assert.Equal(expected, string.Join(' ', result.Results.FieldsData.Single().Scalars.LongData.Data));
         Assert.Equal(result.Results.Ids.IntId.Data.Count, result.Results.GroupByFieldValue.Scalars.StringData.Data.Count);
         Assert.Equal(result.Results.Ids.IntId.Data.Select(id => id != 301), result.Results.GroupByFieldValue.ValidData);
-        Assert.All(world.Node.Searches.Skip(1), s => Assert.Equal((true, result.SessionTs), (s.IsExact, s.Guarantee.Value)));
+        Assert.All(world.Node.Searches.Skip(1), s => Assert.Equal((true, result.SessionTs), (s.Point.IsExact, s.Point.Timestamp.Value)));
     }
 
     [Fact]

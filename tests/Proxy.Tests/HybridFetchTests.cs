@@ -27,7 +27,7 @@ public sealed class HybridFetchTests
         Assert.Equal(searches, node.Searches.Count);
         Assert.All(node.Searches.Take(2), s => Assert.Equal<Core.FieldId>([RowAddress.SegmentField, RowAddress.RowField], s.OutputFields));
         var fetch = Assert.Single(node.Retrieves);
-        Assert.Equal((2, node.Searches[1].Guarantee, true), (fetch.Addresses.Length, fetch.Guarantee, fetch.IsExact));
+        Assert.Equal((2, node.Searches[1].Point.Timestamp, true), (fetch.Addresses.Length, fetch.Point.Timestamp, fetch.Point.IsExact));
     }
 
     [Fact]

@@ -51,8 +51,8 @@ public sealed class IteratorTests
         await using var world = await RowsAsync();
         await WalkAsync(world, "true", 40, keepsFirstToken: false);
         var searches = world.Node.Searches;
-        Assert.False(searches[0].IsExact);
-        Assert.All(searches.Skip(1), s => Assert.Equal((true, searches[1].Guarantee), (s.IsExact, s.Guarantee)));
+        Assert.False(searches[0].Point.IsExact);
+        Assert.All(searches.Skip(1), s => Assert.Equal((true, searches[1].Point.Timestamp), (s.Point.IsExact, s.Point.Timestamp)));
         Assert.All(searches, s => Assert.True(s.Options.IsPage));
     }
 

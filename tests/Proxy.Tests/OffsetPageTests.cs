@@ -72,7 +72,7 @@ public sealed class OffsetPageTests
 
         world.Node.Searches.Clear();
         await SearchAsync(world, Request("plain", 5, 20));
-        Assert.Equal([(5, false), (20, true), (80, true)], world.Node.Searches.Select(s => (s.TopK, s.IsExact)));
+        Assert.Equal([(5, false), (20, true), (80, true)], world.Node.Searches.Select(s => (s.TopK, s.Point.IsExact)));
     }
 
     [Fact]

@@ -150,9 +150,9 @@ public sealed class QueryTests
         Assert.Equal(1, result.DeleteCnt);
         Assert.Equal(["b"], ((StringColumn)world.Log.Bodies.OfType<DeleteBody>().Single().Keys).Values.ToArray());
         var read = world.Node.Retrieves[0];
-        Assert.True(read.Guarantee > before);
-        Assert.Equal((read.Guarantee, true), (world.Node.Retrieves[1].Guarantee, world.Node.Retrieves[1].IsExact)); // The rows of its keys.
-        Assert.Equal(read.Guarantee, world.Log.Bodies.OfType<DeleteBody>().Single().MatchedAt); // the fake answers at its guarantee
+        Assert.True(read.Point.Timestamp > before);
+        Assert.Equal(Core.Query.ReadPoint.Exactly(read.Point.Timestamp), world.Node.Retrieves[1].Point); // The rows of its keys.
+        Assert.Equal(read.Point.Timestamp, world.Log.Bodies.OfType<DeleteBody>().Single().MatchedAt); // the fake answers at its guarantee
         Assert.Contains("'a'", read.Filter.Replace('"', '\''), StringComparison.Ordinal);
         Assert.True(result.Timestamp > 0);
         Assert.Equal(IDs.IdFieldOneofCase.StrId, result.IDs.IdFieldCase);

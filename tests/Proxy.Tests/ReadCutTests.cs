@@ -12,7 +12,7 @@ public sealed class ReadCutTests
     {
         await using var world = await StartAsync((wanted, _) => new(wanted.Plus(5)));
         await SearchAsync(world);
-        Assert.True(Assert.Single(world.Node.Searches).Cut.IsNone);
+        Assert.True(Assert.Single(world.Node.Searches).Point.Cut.IsNone);
     }
 
     [Fact]
@@ -22,8 +22,8 @@ public sealed class ReadCutTests
         world.Node.BeforeAnswer = _ =>
             world.Node.Searches.Count == 1 ? throw MiniMilvusException.Unavailable(ErrorReason.RowsPurged, "purged") : Task.CompletedTask;
         await SearchAsync(world);
-        Assert.Equal([2, 0], world.Node.Searches.Select(s => s.Cut.Confirmed.Count));
-        Assert.Contains(world.Log.Signals, s => s.AtLeast == world.Node.Searches[1].Guarantee);
+        Assert.Equal([2, 0], world.Node.Searches.Select(s => s.Point.Cut.Confirmed.Count));
+        Assert.Contains(world.Log.Signals, s => s.AtLeast == world.Node.Searches[1].Point.Timestamp);
     }
 
     [Theory, InlineData(true), InlineData(false)]
@@ -42,7 +42,7 @@ public sealed class ReadCutTests
         }
 
         await search.WaitAsync(TimeSpan.FromMinutes(1));
-        Assert.True(Assert.Single(world.Node.Searches).Cut.IsNone);
+        Assert.True(Assert.Single(world.Node.Searches).Point.Cut.IsNone);
     }
 
     [Fact]
@@ -64,7 +64,8 @@ public sealed class ReadCutTests
         update.PartialUpdate = true;
         Ok((await world.Service.Upsert(update, world.Call())).Status);
         Ok((await world.Service.Delete(new() { CollectionName = "c", Expr = "id > 2" }, world.Call())).Status);
-        Assert.All(world.Node.Searches.Select(s => s.Cut).Concat(world.Node.Retrieves.Select(r => r.Cut)), cut => Assert.True(cut.IsNone));
+        Assert.All(world.Node.Searches, search => Assert.True(search.Point.Cut.IsNone));
+        Assert.All(world.Node.Retrieves, query => Assert.True(query.Point.Cut.IsNone));
     }
 
     private static ValueTask<Timestamp> Pending(Timestamp wanted, CancellationToken _) => new(new Timestamp(wanted.Value - 1));

@@ -74,7 +74,7 @@ public sealed class ReadModifyWriteTests
         var answer = await world.Service.Upsert(Change(Operation.ArrayAppend, [1], [2], [3], [4]), world.Call());
         Assert.Equal([1, 2, 3, 4], answer.IDs.IntId.Data);
         Assert.Equal(4, world.Node.Retrieves.Count);
-        Assert.Equal(world.Node.Retrieves[^1].Guarantee, world.Log.Bodies.OfType<DeleteBody>().Last().IfUnchangedSince);
+        Assert.Equal(world.Node.Retrieves[^1].Point.Timestamp, world.Log.Bodies.OfType<DeleteBody>().Last().IfUnchangedSince);
         Assert.Equal("1|2|3|4", await ArraysAsync(world));
     }
 

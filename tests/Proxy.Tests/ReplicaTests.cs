@@ -100,8 +100,8 @@ public sealed class ReplicaTests
         Assert.Equal([3L, 2, 4], await nodes.SearchAsync(ConsistencyLevel.Eventually));
         var (first, second) = (Assert.Single(nodes[1].Searches), Assert.Single(nodes[2].Searches));
         Assert.Equal((nodes.Channels[0], nodes.Channels[1]), (Assert.Single(first.Channels), Assert.Single(second.Channels)));
-        Assert.Equal((new Timestamp(98), true), (first.Guarantee, first.IsExact));
-        Assert.Equal((new Timestamp(98), true), (second.Guarantee, second.IsExact));
+        Assert.Equal((new Timestamp(98), true), (first.Point.Timestamp, first.Point.IsExact));
+        Assert.Equal((new Timestamp(98), true), (second.Point.Timestamp, second.Point.IsExact));
     }
 
     [Fact]

@@ -59,7 +59,7 @@ public sealed class RestApiTests
         Assert.Equal((200, 0), Code(await AskAsync(world, route, named)));
         Assert.Equal((200, 0), Code(await AskAsync(world, route, $$"""{"collectionName": "c", {{members}}}""")));
 
-        var guarantees = world.Node.Searches.Select(s => s.Guarantee).Concat(world.Node.Retrieves.Select(r => r.Guarantee));
+        var guarantees = world.Node.Searches.Select(s => s.Point.Timestamp).Concat(world.Node.Retrieves.Select(r => r.Point.Timestamp));
         Assert.Equal([false, true], guarantees.Select(guarantee => guarantee.Value >= written));
     }
 
@@ -76,7 +76,7 @@ public sealed class RestApiTests
         var body = $$"""{"collectionName": "c", "guaranteeTimestamp": "{{elsewhere.Value}}", {{members}}}""";
         Assert.Equal((200, 0), Code(await AskAsync(world, route, body)));
 
-        var guarantees = world.Node.Searches.Select(s => s.Guarantee).Concat(world.Node.Retrieves.Select(r => r.Guarantee));
+        var guarantees = world.Node.Searches.Select(s => s.Point.Timestamp).Concat(world.Node.Retrieves.Select(r => r.Point.Timestamp));
         Assert.True(guarantees.Single() >= elsewhere);
     }
 

@@ -19,7 +19,8 @@ public sealed class ScanMergeTests
         };
         var request = new RetrieveRequest
         {
-            Collection = collection.Id, Channels = [], Guarantee = default, OutputFields = [key.Id], Limit = 3, PageBytes = 1,
+            Collection = collection.Id, Channels = [], Point = ReadPoint.AtLeast(default),
+            OutputFields = [key.Id], Limit = 3, PageBytes = 1,
         };
 
         var merged = Retriever.Merge(collection, request, [Page(1, 3, 3), Page(), Page(2, 9)]);

@@ -23,8 +23,8 @@ public sealed class SearchByIdsTests
         Assert.Equal([1L, 1, 1], result.Results.Topks);
         // What is searched is the state that the vectors are from.
         var sent = Assert.Single(world.Node.Searches);
-        Assert.True(sent.IsExact);
-        Assert.Equal(Timestamp.Later(world.Node.Retrieves.Single().Guarantee, new Timestamp(7)), sent.Guarantee);
+        Assert.True(sent.Point.IsExact);
+        Assert.Equal(Timestamp.Later(world.Node.Retrieves.Single().Point.Timestamp, new Timestamp(7)), sent.Point.Timestamp);
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class SearchByIdsTests
         var result = await world.Service.HybridSearch(request, world.Call());
         Ok(result.Status);
         Assert.Equal([2L, 3], result.Results.Ids.IntId.Data);
-        Assert.Single(world.Node.Searches.Select(s => (s.Guarantee, s.IsExact)).Distinct());
+        Assert.Single(world.Node.Searches.Select(s => (s.Point.Timestamp, s.Point.IsExact)).Distinct());
     }
 
     private static SearchRequest ByIds(IDs ids, int topK)

@@ -250,8 +250,8 @@ public sealed class SearchTests
         Assert.Equal([1L, 3L], result.Results.Ids.IntId.Data);
         Assert.Equal((1f / 61) + (1f / 63), result.Results.Scores[0], 6);
         Assert.Equal([1L, 3L], result.Results.FieldsData[0].Scalars.LongData.Data);
-        Assert.Equal([(world.Node.Searches[0].Guarantee, false), (new Timestamp(result.SessionTs), true)],
-            world.Node.Searches.Select(s => (s.Guarantee, s.IsExact)));
+        Assert.Equal([(world.Node.Searches[0].Point.Timestamp, false), (new Timestamp(result.SessionTs), true)],
+            world.Node.Searches.Select(s => (s.Point.Timestamp, s.Point.IsExact)));
     }
 
     [Fact]

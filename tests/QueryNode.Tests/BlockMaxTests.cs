@@ -59,7 +59,7 @@ public sealed class BlockMaxTests
             {
                 Collection = World.Collection, Channels = [], VectorField = s_vector, Metric = metric, TopK = k, Queries = default,
                 ByteQueries = [.. Enumerable.Range(0, 3).Select(_ => Vector(random, metric, random.Next(1, 10)))], QueryCount = 3,
-                Guarantee = default,
+                Point = ReadPoint.AtLeast(default),
             };
 
             var (scanned, pruned) = Compare(request);
@@ -114,7 +114,7 @@ public sealed class BlockMaxTests
         List<Hit> Search(Segment segment, SearchPath path) => ByteSearch.Run(new SearchRequest
         {
             Collection = World.Collection, Channels = [], VectorField = s_vector, Metric = MetricType.BM25, TopK = 50, Queries = default,
-            ByteQueries = [vectors[1]], QueryCount = 1, Guarantee = default,
+            ByteQueries = [vectors[1]], QueryCount = 1, Point = ReadPoint.AtLeast(default),
         }, [VisibleRows.At(segment, Timestamp.Max, ColumnPredicate.Compile(FilterExpression.Parse(filter, s_schema)!))],
             [VisibleRows.At(segment, Timestamp.Max, null)], s_weights[0], new QueryNodeOptions { SearchPath = path }).Queries[0];
     }

@@ -144,8 +144,8 @@ public sealed class CompactionTests
 
         async Task<RetrieveResult> CountAtCutAsync(ulong tick) => await world.Node.RetrieveAsync(new RetrieveRequest
         {
-            Collection = World.Collection, Channels = [first.Channel], CountOnly = true, Guarantee = new Timestamp(world.Base + 120),
-            Cut = new(ReadCut.None.Confirmed.Add(first.Channel, new Timestamp(world.Base + tick))),
+            Collection = World.Collection, Channels = [first.Channel], CountOnly = true,
+            Point = new(new Timestamp(world.Base + 120), new(ReadCut.None.Confirmed.Add(first.Channel, new Timestamp(world.Base + tick)))),
         }, default);
     }
 

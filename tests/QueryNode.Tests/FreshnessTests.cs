@@ -1,6 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Search;
@@ -115,7 +116,7 @@ public sealed class FreshnessTests
         world.Insert(20, [2]);
         world.Tick(21);
         Assert.Equal(2, (await world.SearchAsync(15, World.VectorOf(1))).Keys.Count);
-        var exact = await world.SearchAsync(15, World.VectorOf(1), change: r => r with { IsExact = true });
+        var exact = await world.SearchAsync(15, World.VectorOf(1), change: r => r.Exact());
         Assert.Equal([1], World.Keys(exact.Keys));
         Assert.Equal(new Timestamp(world.Base + 15), exact.Snapshot);
     }

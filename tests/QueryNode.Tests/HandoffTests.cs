@@ -57,7 +57,7 @@ public sealed class HandoffTests
         Assert.Equal([1, 2], await AtAsync(29));
 
         async Task<IEnumerable<long>> AtAsync(ulong tick) =>
-            World.Keys((await world.SearchAsync(tick, World.VectorOf(1), change: r => r with { IsExact = true })).Keys).Order();
+            World.Keys((await world.SearchAsync(tick, World.VectorOf(1), change: r => r.Exact())).Keys).Order();
     }
 
     /// <summary>Q3: between the last look at the buffer and the step that shows the segment, the log goes on.</summary>

@@ -59,7 +59,7 @@ public sealed class LocalEvictionTests
         Assert.Empty(await world.KeysAsync(70));
         Assert.Equal((2, 0), (world.Files.Opened, world.Files.Mapped));
         var cut = new ReadCut(ReadCut.None.Confirmed.Add(world.Record.Channels[0], new Timestamp(world.Base + 69)));
-        Assert.Equal([0], await world.KeysAsync(70, change: r => r with { Cut = cut }));
+        Assert.Equal([0], await world.KeysAsync(70, change: r => r with { Point = r.Point with { Cut = cut } }));
         Assert.Equal(2, world.Files.Mapped);
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Channels;
@@ -87,7 +88,7 @@ public sealed class MappedFileTests
     {
         var shard = BareShard.Of(VChannel.Of(new PChannel("p"), World.Collection, 0));
         var pool = new TestPool { Gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) };
-        var view = ReadView.Of([shard], [], false, Timestamp.Zero, World.Schema, filter: null);
+        var view = ReadView.Of([shard], [], false, ReadPoint.Exactly(Timestamp.Zero), World.Schema, filter: null);
         var hasRun = false;
         var part = view.RunAsync(pool, false, () => hasRun = true, default);
         view.Dispose();

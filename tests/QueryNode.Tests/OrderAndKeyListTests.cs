@@ -164,7 +164,7 @@ public sealed class OrderAndKeyListTests
     private static IEnumerable<int> NumbersOf(RetrieveResult result) => World.Keys(result.Columns[0]).Select(n => (int)n);
 
     private static RetrieveRequest NewRequest() =>
-        new() { Collection = World.Collection, Channels = [], Guarantee = new Timestamp(20), OutputFields = [s_number] };
+        new() { Collection = World.Collection, Channels = [], Point = ReadPoint.AtLeast(new Timestamp(20)), OutputFields = [s_number] };
 
     private async Task CheckAsync(string filter, Func<int, bool> passes)
     {
@@ -259,7 +259,8 @@ public sealed class OrderAndKeyListTests
 
     private ReadView ViewOf(string filter)
     {
-        using var empty = ReadView.Of([], [], false, new Timestamp(20), _schema, CompiledFilter.Of(filter, _schema, n => _scanned += n));
+        using var empty = ReadView.Of(
+            [], [], false, ReadPoint.Exactly(new(20)), _schema, CompiledFilter.Of(filter, _schema, n => _scanned += n));
         return empty.Over(_segments);
     }
 

@@ -22,8 +22,8 @@ public sealed class PageCacheTests
         ["metric"] = r => r with { Metric = MetricType.IP },
         ["radius"] = r => r with { Options = r.Options with { Radius = 3 } },
         ["partition"] = r => r with { Partitions = [World.Partition] },
-        ["timestamp"] = r => r with { Guarantee = new Timestamp(r.Guarantee.Value - 1) },
-        ["cut"] = r => r with { Cut = new(ReadCut.None.Confirmed.Add(r.Channels[0], new Timestamp(r.Guarantee.Value - 1))) },
+        ["timestamp"] = r => r with { Point = r.Point with { Timestamp = Before(r) } },
+        ["cut"] = r => r with { Point = r.Point with { Cut = new(ReadCut.None.Confirmed.Add(r.Channels[0], Before(r))) } },
     };
 
     public static IEnumerable<object[]> Differences => s_differences.Keys.Select(name => new object[] { name });
@@ -149,7 +149,7 @@ public sealed class PageCacheTests
         await using var world = await FilledAsync();
         var later = 5000UL << Timestamp.LogicalBits;
         world.Tick(later);
-        SearchRequest AtLater(SearchRequest request) => request with { Guarantee = new Timestamp(world.Base + later) };
+        SearchRequest AtLater(SearchRequest request) => request with { Point = request.Point with { Timestamp = new(world.Base + later) } };
         var after = await EndOfSecondPageAsync(world, AtLater);
 
         await world.PutAsync(world.Record with { Properties = world.Record.Properties.SetItem(TimeToLive.Property, "1") });
@@ -171,7 +171,7 @@ public sealed class PageCacheTests
         await using var world = await World.StartAsync(run: false);
         var (memory, time) = (new MemoryBudget(64 * 100_000), new ManualTime());
         var cache = new PageCache(memory, time);
-        using var view = ReadView.Of([], [], false, new Timestamp(At), World.Schema, null);
+        using var view = ReadView.Of([], [], false, ReadPoint.Exactly(new(At)), World.Schema, null);
         for (var iterator = 0; iterator < 50; iterator++)
         {
             cache.Keep(KeyOf(iterator), new HitsAhead(RequestOf(iterator), new Hit[iterator == 49 ? 5000 : 200], world.Record, view));
@@ -200,7 +200,7 @@ public sealed class PageCacheTests
             TopK = 200,
             Queries = World.VectorOf(iterator),
             QueryCount = 1,
-            Guarantee = view.At,
+            Point = ReadPoint.AtLeast(view.At),
         };
     }
 
@@ -216,7 +216,7 @@ public sealed class PageCacheTests
     private static Task<SearchResult> PageAsync(World world, SearchPlace? after, Func<SearchRequest, SearchRequest>? change = null) =>
         world.SearchAsync(At, World.VectorOf(-5), Size, change: request =>
         {
-            var page = request with { IsExact = true, Options = request.Options with { IsPage = true, After = after } };
+            var page = request.Exact() with { Options = request.Options with { IsPage = true, After = after } };
             return change?.Invoke(page) ?? page;
         });
 
@@ -228,4 +228,6 @@ public sealed class PageCacheTests
 
     private static IEnumerable<int> AgesOf(SearchResult page) =>
         ((ScalarColumn<int>)page.Columns[1]).Values.ToArray().Where((_, row) => !page.Columns[1].IsNull(row));
+
+    private static Timestamp Before(SearchRequest request) => new(request.Point.Timestamp.Value - 1);
 }

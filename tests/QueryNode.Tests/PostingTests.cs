@@ -230,7 +230,7 @@ public sealed class PostingTests
     private static SearchRequest Request(FieldId field, MetricType metric, int k, ImmutableArray<ReadOnlyMemory<byte>> queries) => new()
     {
         Collection = World.Collection, Channels = [], VectorField = field, Metric = metric, TopK = k, Queries = default,
-        ByteQueries = queries, QueryCount = queries.Length, Guarantee = default,
+        ByteQueries = queries, QueryCount = queries.Length, Point = ReadPoint.AtLeast(default),
     };
 
     /// <summary>Growing ones whose indexes have come half way, and a sealed one whose rows are not in the order of their ticks.</summary>

@@ -203,7 +203,7 @@ public sealed class RecallTests
         var segment = GrowingSegment.Create(new(1), World.Partition, World.Schema, _ => new GrowingSearch(MetricType.L2, new()), new());
         segment.Append(new RowBatch(World.Id,
             [new ScalarColumn<long>(World.Id, DataType.Int64, keys), new FloatVectorColumn(World.Vector, World.Dim, vectors)]), new(1), 1);
-        using var empty = ReadView.Of([], [], ignoreGrowing: false, new Timestamp(1), World.Schema, filter: null);
+        using var empty = ReadView.Of([], [], ignoreGrowing: false, ReadPoint.Exactly(new(1)), World.Schema, filter: null);
         return empty.Over([segment]);
     }
 
@@ -212,7 +212,7 @@ public sealed class RecallTests
     private static SearchRequest Request() => new()
     {
         Collection = World.Collection, Channels = [], VectorField = World.Vector, Metric = MetricType.L2, TopK = 3,
-        Queries = UnitVector(0), QueryCount = 1, Guarantee = default,
+        Queries = UnitVector(0), QueryCount = 1, Point = ReadPoint.AtLeast(default),
     };
 
     private static SearchResult ResultOf(long[] keys) =>

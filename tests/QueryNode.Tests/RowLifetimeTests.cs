@@ -132,7 +132,8 @@ public sealed class RowLifetimeTests
         var request = new SearchRequest
         {
             Collection = World.Collection, Channels = world.Channels, VectorField = World.Vector, Metric = MetricType.L2, TopK = 5,
-            Queries = World.VectorOf(0), QueryCount = 1, Guarantee = new Timestamp(world.Base + 2), OutputFields = [World.Vector],
+            Queries = World.VectorOf(0), QueryCount = 1, Point = ReadPoint.AtLeast(new Timestamp(world.Base + 2)),
+            OutputFields = [World.Vector],
         };
         while (true)
         {
@@ -166,7 +167,7 @@ public sealed class RowLifetimeTests
         return Assert.Single(parts);
     }
 
-    private ReadView Read() => ReadView.Of([_shard], [], ignoreGrowing: false, new Timestamp(1), World.Schema, filter: null);
+    private ReadView Read() => ReadView.Of([_shard], [], ignoreGrowing: false, ReadPoint.Exactly(new(1)), World.Schema, filter: null);
 
     /// <returns>The vectors of the first block.</returns>
     private FloatVectorColumn Insert(RowBatch rows)

@@ -309,8 +309,8 @@ public sealed class SearchTests
         world.Insert(31, [3, 5], version: 1);
         world.Tick(40);
         Assert.Equal([1, 2, 3, 4, 5], await world.KeysAsync(40)); // Now the node has applied all of it.
-        Assert.Equal([1, 2, 3, 4], await world.KeysAsync(20, change: r => r with { IsExact = true }));
+        Assert.Equal([1, 2, 3, 4], await world.KeysAsync(20, change: r => r.Exact()));
         Assert.Equal([1, 2, 3, 4, 5], await world.KeysAsync(20));
-        Assert.Equal([4], await world.KeysAsync(20, "id > 3", r => r with { IsExact = true }));
+        Assert.Equal([4], await world.KeysAsync(20, "id > 3", r => r.Exact()));
     }
 }

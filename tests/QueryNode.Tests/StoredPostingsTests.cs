@@ -110,7 +110,7 @@ public sealed class StoredPostingsTests : IAsyncLifetime
         var request = new SearchRequest
         {
             Collection = World.Collection, Channels = [], VectorField = s_sparse, Metric = MetricType.IP, TopK = 3, Queries = default,
-            ByteQueries = [Vectors(8)[7]], QueryCount = 1, Guarantee = default,
+            ByteQueries = [Vectors(8)[7]], QueryCount = 1, Point = ReadPoint.AtLeast(default),
         };
         var at = new Timestamp(long.MaxValue);
         var search = ByteSearch.Run(request, [VisibleRows.At(segment, at, null)], [], default, new QueryNodeOptions());

@@ -37,12 +37,12 @@ public sealed class TimeToLiveTests
         {
             foreach (var filter in new[] { "", "id in [1, 2, 3, 4]" })
             {
-                Assert.Equal(keys, await world.KeysAsync(at, filter, r => r with { IsExact = true }));
-                Assert.Equal(keys.Length, (await world.RetrieveAsync(at, filter, r => r with { IsExact = true, CountOnly = true })).Count);
+                Assert.Equal(keys, await world.KeysAsync(at, filter, r => r.Exact()));
+                Assert.Equal(keys.Length, (await world.RetrieveAsync(at, filter, r => r.Exact() with { CountOnly = true })).Count);
                 foreach (var isPage in new[] { false, true })
                 {
                     var found = await world.SearchAsync(at, World.VectorOf(1), 9, filter,
-                        r => r with { IsExact = true, Options = new() { IsPage = isPage } });
+                        r => r.Exact() with { Options = new() { IsPage = isPage } });
                     Assert.Equal(keys, World.Keys(found.Keys).Order());
                 }
             }
@@ -60,7 +60,7 @@ public sealed class TimeToLiveTests
         Assert.Empty(await world.KeysAsync(Seconds(9)));
 
         await world.PutUnseenAsync(unlimited);
-        Assert.Equal([1], await world.KeysAsync(Seconds(9), "", r => r with { IsExact = true, PageBytes = 1024 }));
+        Assert.Equal([1], await world.KeysAsync(Seconds(9), "", r => r.Exact() with { PageBytes = 1024 }));
     }
 
     private static ulong Seconds(ulong seconds) => (seconds * 1000) << Timestamp.LogicalBits;

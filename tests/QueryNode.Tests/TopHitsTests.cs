@@ -25,7 +25,7 @@ public sealed class TopHitsTests
             TopK = k,
             Queries = default,
             QueryCount = 1,
-            Guarantee = default,
+            Point = ReadPoint.AtLeast(default),
         };
         for (var seed = 0; seed < 20; seed++)
         {
@@ -62,7 +62,7 @@ public sealed class TopHitsTests
             Queries = default,
             ByteQueries = [MemoryMarshal.AsBytes<float>([1, 0, 0, 1]).ToArray()],
             QueryCount = 1,
-            Guarantee = default,
+            Point = ReadPoint.AtLeast(default),
         };
         Assert.Equal(expected, ScoreCeiling.Of(request, field with { ElementType = type }, query: 0).Apply(score));
     }

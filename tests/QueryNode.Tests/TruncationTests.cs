@@ -1,6 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Search;
 
@@ -46,7 +47,7 @@ public sealed class TruncationTests
         }
 
         var before = GC.GetAllocatedBytesForCurrentThread();
-        ReadView.Of([shard], [], false, new Timestamp(1), World.Schema, filter: null,
+        ReadView.Of([shard], [], false, ReadPoint.Exactly(new(1)), World.Schema, filter: null,
             known: [new PartitionRecord(new PartitionId(9000), "_default", DdlState.Created, default)]).Dispose();
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20_000);
     }

@@ -3,6 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Filters;
@@ -67,7 +68,8 @@ public sealed class ValueIndexTests
 
         bool IsShort()
         {
-            using var view = ReadView.Of([shard], [], false, new Timestamp(99), World.Schema, CompiledFilter.Of("age == 42", World.Schema));
+            using var view = ReadView.Of(
+                [shard], [], false, ReadPoint.Exactly(new(99)), World.Schema, CompiledFilter.Of("age == 42", World.Schema));
             return view.IsShort;
         }
     }

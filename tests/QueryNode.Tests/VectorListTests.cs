@@ -83,7 +83,7 @@ public sealed class VectorListTests
         var request = new SearchRequest
         {
             Collection = World.Collection, Channels = [], VectorField = default, Metric = MetricType.IP, TopK = count, Queries = default,
-            QueryCount = 1, Guarantee = default,
+            QueryCount = 1, Point = ReadPoint.AtLeast(default),
         };
         var (best, first) = (new TopHits(request, ceiling: default), new TopHits(request, ceiling: default));
         for (var i = 0; i < count; i++)

@@ -334,7 +334,7 @@ internal sealed class World : IAsyncDisposable
         {
             Collection = Collection, Channels = Channels, VectorField = Vector, Metric = MetricType.L2, TopK = k, Queries = query,
                 QueryCount = query.Length / Dim, Filter = filter,
-            Guarantee = new Timestamp(absolute ? guarantee : Base + guarantee), OutputFields = [Id, Age],
+            Point = ReadPoint.AtLeast(new Timestamp(absolute ? guarantee : Base + guarantee)), OutputFields = [Id, Age],
         };
         return await (node ?? Node).SearchAsync(change?.Invoke(request) ?? request, default);
     }
@@ -351,7 +351,7 @@ internal sealed class World : IAsyncDisposable
     {
         var request = new RetrieveRequest
         {
-            Collection = Collection, Channels = Channels, Filter = filter, Guarantee = new Timestamp(Base + guarantee),
+            Collection = Collection, Channels = Channels, Filter = filter, Point = ReadPoint.AtLeast(new Timestamp(Base + guarantee)),
             OutputFields = [Id, Age, Vector, Meta]
         };
         return await (node ?? Node).RetrieveAsync(change?.Invoke(request) ?? request, default);

@@ -5,7 +5,7 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.Core.Query;
 
 /// <summary>When a read happens: at <paramref name="Timestamp"/>, or earlier for the shards in <paramref name="Cut"/> (Q1).</summary>
-internal readonly record struct ReadPoint(Timestamp Timestamp, ReadCut Cut)
+public readonly record struct ReadPoint(Timestamp Timestamp, ReadCut Cut)
 {
     /// <summary>If false, the read may run at any later timestamp that all of its shards have reached. A cut is always exact.</summary>
     public bool IsExact { get => field || !Cut.IsNone; init; }
@@ -17,7 +17,7 @@ internal readonly record struct ReadPoint(Timestamp Timestamp, ReadCut Cut)
     public Timestamp At(VChannel shard) => Cut.At(shard, Timestamp);
 
     /// <summary>The later of two points, shard by shard.</summary>
-    public ReadPoint Max(ReadPoint other, CollectionRecord collection)
+    internal ReadPoint Max(ReadPoint other, CollectionRecord collection)
     {
         var (self, latest) = (this, Timestamp.Later(Timestamp, other.Timestamp));
         if (Cut.IsNone && other.Cut.IsNone)

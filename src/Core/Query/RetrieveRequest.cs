@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Core.Query;
 
@@ -14,11 +13,8 @@ public sealed record RetrieveRequest : IReadRequest
     public ImmutableArray<FieldId> OutputFields { get; init; } = [];
     /// <summary>Of the schema that the filter and the fields are from: a node that knows an older one asks for the newest first.</summary>
     public int SchemaVersion { get; init; }
-    public required Timestamp Guarantee { get; init; }
-    /// <summary>To run at the guarantee itself: the pages of an iterator see the same rows.</summary>
-    public bool IsExact { get; init; }
-    /// <summary>Shards to read below the guarantee. The read is then exact, and its result has the lowest timestamp of any shard.</summary>
-    public ReadCut Cut { get; init; } = ReadCut.None;
+    /// <summary>If it has a cut, the result has the lowest timestamp of any shard.</summary>
+    public required ReadPoint Point { get; init; }
     /// <summary>At most this many rows after <see cref="Offset"/>; null = all.</summary>
     public long? Limit { get; init; }
     public long Offset { get; init; }
@@ -39,6 +35,4 @@ public sealed record RetrieveRequest : IReadRequest
     public bool IgnoreGrowing { get; init; }
 
     ReadFilter IReadRequest.Where => Where;
-
-    ReadPoint IReadRequest.Point => new(Guarantee, Cut) { IsExact = IsExact };
 }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Core.Query;
 
@@ -28,14 +27,8 @@ public sealed record SearchRequest : IReadRequest
     public ImmutableArray<FieldId> OutputFields { get; init; } = [];
     /// <summary>Of the schema that the filter and the fields are from: a node that knows an older one asks for the newest first.</summary>
     public int SchemaVersion { get; init; }
-    public required Timestamp Guarantee { get; init; }
-    /// <summary>
-    /// To run at the guarantee itself, and not at the latest timestamp that every shard has reached: for searches that are to see the same
-    /// rows.
-    /// </summary>
-    public bool IsExact { get; init; }
-    /// <summary>Shards to read below the guarantee. The read is then exact, and its result has the lowest timestamp of any shard.</summary>
-    public ReadCut Cut { get; init; } = ReadCut.None;
+    /// <summary>If it has a cut, the result has the lowest timestamp of any shard.</summary>
+    public required ReadPoint Point { get; init; }
     public SearchOptions Options { get; init; }
 
     /// <summary>Asks for the BM25 statistics of these shards, instead of hits.</summary>
@@ -47,6 +40,4 @@ public sealed record SearchRequest : IReadRequest
     ReadFilter IReadRequest.Where => Where;
 
     bool IReadRequest.IgnoreGrowing => Options.IgnoreGrowing;
-
-    ReadPoint IReadRequest.Point => new(Guarantee, Cut) { IsExact = IsExact };
 }

@@ -23,7 +23,7 @@ internal sealed class Retriever(QueryFanOut reader)
 
     /// <summary>A request for all shards. Its timestamp comes from the snapshot that it is read on.</summary>
     public static RetrieveRequest RequestFor(CollectionRecord collection) =>
-        new() { Collection = collection.Id, Channels = collection.Channels, Guarantee = Timestamp.Zero };
+        new() { Collection = collection.Id, Channels = collection.Channels, Point = ReadPoint.AtLeast(Timestamp.Zero) };
 
     /// <param name="request">The primary key must be among its output fields, unless it only counts.</param>
     /// <returns>The output fields, followed by any other fields of the order.</returns>
@@ -43,9 +43,7 @@ internal sealed class Retriever(QueryFanOut reader)
             {
                 Channels = target.Channels,
                 SchemaVersion = collection.Schema.Version,
-                Guarantee = at.Timestamp,
-                IsExact = at.IsExact,
-                Cut = at.Cut,
+                Point = at,
                 Offset = isWhole ? request.Offset : 0,
                 Limit = isWhole ? request.Limit : request.Limit + request.Offset,
             };

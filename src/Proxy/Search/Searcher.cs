@@ -101,9 +101,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         Where = search.Filter,
         OutputFields = search.Fields,
         SchemaVersion = search.Collection.Schema.Version,
-        Guarantee = at.Timestamp,
-        IsExact = at.IsExact,
-        Cut = at.Cut,
+        Point = at,
         Options = search.Plan.Options,
         Statistics = statistics ?? search.Statistics,
     };

@@ -25,7 +25,7 @@ internal sealed class PageKey : IEquatable<PageKey>
         foreach (var channel in request.Channels)
         {
             writer.Write(channel.Name);
-            writer.Write(request.Cut.At(channel, view.At).Value);
+            writer.Write(request.Point.Cut.At(channel, view.At).Value);
         }
 
         if (request.Statistics is { } statistics)

@@ -101,10 +101,11 @@ internal sealed class ReadView : ISegmentSource
     /// <summary>The read timestamps of the segments that are read earlier than <see cref="At"/>.</summary>
     private Dictionary<SegmentId, Timestamp>? CutSegments { get; init; }
 
-    public static ReadView Of(ImmutableArray<LoadedShard> shards, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, Timestamp at,
-        CollectionSchema schema, CompiledFilter? filter, Timestamp expired = default, ImmutableArray<PartitionRecord> known = default,
-        ReadCut? cut = null)
+    public static ReadView Of(
+        ImmutableArray<LoadedShard> shards, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, ReadPoint point,
+        CollectionSchema schema, CompiledFilter? filter, Timestamp expired = default, ImmutableArray<PartitionRecord> known = default)
     {
+        var at = point.Timestamp;
         var cold = new List<ColdPart>();
         var acquired = ImmutableArray.CreateBuilder<Segment>();
         var gone = new GonePartitions(known);
@@ -115,7 +116,7 @@ internal sealed class ReadView : ISegmentSource
             foreach (var shard in shards)
             {
                 var snapshot = Acquire(shard, partitions, ignoreGrowing, acquired, cold, gone);
-                var shardAt = cut?.At(shard.Channel, at) ?? at;
+                var shardAt = point.At(shard.Channel);
                 horizon = snapshot.Horizon > shardAt ? Timestamp.Later(horizon, snapshot.Horizon) : horizon;
                 earliest = shardAt < earliest ? shardAt : earliest;
                 if (shardAt != at)

@@ -23,13 +23,13 @@ internal static class QueryWire
         {
             Collection = r.Collection.Value, VectorField = r.VectorField.Value, Metric = (int)r.Metric, TopK = r.TopK,
                 Queries = Floats(r.Queries.Span),
-            QueryCount = r.QueryCount, Guarantee = r.Guarantee.Value, IsExact = r.IsExact, SchemaVersion = r.SchemaVersion,
+            QueryCount = r.QueryCount, Guarantee = r.Point.Timestamp.Value, IsExact = r.Point.IsExact, SchemaVersion = r.SchemaVersion,
             Ef = r.Options.Ef, Probes = r.Options.Probes, IgnoreGrowing = r.Options.IgnoreGrowing,
             IsPage = r.Options.IsPage, IsByElement = r.Options.IsByElement,
             CountsTerms = r.CountsTerms, Statistics = ToWire(r.Statistics), User = r.Options.User ?? "",
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
-        AddCut(r.Cut, wire.Cut);
+        AddCut(r.Point.Cut, wire.Cut);
         wire.Partitions.AddRange(r.Partitions.Select(p => p.Value));
         wire.ByteQueries.AddRange(r.ByteQueries.Select(q => UnsafeByteOperations.UnsafeWrap(q)));
         wire.OutputFields.AddRange(r.OutputFields.Select(f => f.Value));
@@ -82,10 +82,8 @@ internal static class QueryWire
         Where = r.HasEncodedFilter ? new ReadFilter(r.EncodedFilter.ToByteArray()) : new ReadFilter(r.Filter),
         OutputFields = [.. r.OutputFields.Select(f => new FieldId(f))],
         SchemaVersion = r.SchemaVersion,
-        Guarantee = new Timestamp(r.Guarantee),
-        Cut = CutOf(r.Cut),
+        Point = PointOf(r.Guarantee, r.Cut, r.IsExact),
         Options = OptionsOf(r),
-        IsExact = r.IsExact,
         CountsTerms = r.CountsTerms,
         Statistics = FromWire(r.Statistics),
     };
@@ -135,11 +133,11 @@ internal static class QueryWire
     {
         var wire = new Wire.RetrieveRequest
         {
-            Collection = r.Collection.Value, Guarantee = r.Guarantee.Value, Offset = r.Offset, CountOnly = r.CountOnly,
-            IsExact = r.IsExact, IgnoreGrowing = r.IgnoreGrowing, SchemaVersion = r.SchemaVersion, PageBytes = r.PageBytes,
+            Collection = r.Collection.Value, Guarantee = r.Point.Timestamp.Value, Offset = r.Offset, CountOnly = r.CountOnly,
+            IsExact = r.Point.IsExact, IgnoreGrowing = r.IgnoreGrowing, SchemaVersion = r.SchemaVersion, PageBytes = r.PageBytes,
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
-        AddCut(r.Cut, wire.Cut);
+        AddCut(r.Point.Cut, wire.Cut);
         wire.Partitions.AddRange(r.Partitions.Select(p => p.Value));
         wire.OutputFields.AddRange(r.OutputFields.Select(f => f.Value));
         wire.AddressSegments.AddRange(r.Addresses.Select(a => a.Segment.Value));
@@ -174,8 +172,7 @@ internal static class QueryWire
         Where = r.HasEncodedFilter ? new ReadFilter(r.EncodedFilter.ToByteArray()) : new ReadFilter(r.Filter),
         OutputFields = [.. r.OutputFields.Select(f => new FieldId(f))],
         SchemaVersion = r.SchemaVersion,
-        Guarantee = new Timestamp(r.Guarantee),
-        Cut = CutOf(r.Cut),
+        Point = PointOf(r.Guarantee, r.Cut, r.IsExact),
         Limit = r.HasLimit ? r.Limit : null,
         Offset = r.Offset,
         PageBytes = r.PageBytes,
@@ -184,7 +181,6 @@ internal static class QueryWire
             ? null
             : new RowOrder([.. r.Order.Select(term => new OrderTerm(new FieldId(term.Field), term.IsDescending, term.NullsFirst))]),
         CountOnly = r.CountOnly,
-        IsExact = r.IsExact,
         IgnoreGrowing = r.IgnoreGrowing,
     };
 
@@ -208,7 +204,7 @@ internal static class QueryWire
         }));
         if (s.Failure is { } failure)
         {
-            wire.Failure = new Wire.LoadFailure { Kind = (int)failure.Kind, Reason = ErrorWire.ReasonOf(failure), Message = failure.Message };
+            wire.Failure = new() { Kind = (int)failure.Kind, Reason = ErrorWire.ReasonOf(failure), Message = failure.Message };
         }
 
         if (s.Prewarm is { } prewarm)
@@ -249,8 +245,11 @@ internal static class QueryWire
         }
     }
 
-    private static ReadCut CutOf(MapField<string, ulong> wire) =>
-        new(wire.ToImmutableDictionary(p => new VChannel(p.Key), p => new Timestamp(p.Value)));
+    private static ReadPoint PointOf(ulong guarantee, MapField<string, ulong> cut, bool isExact)
+    {
+        var confirmed = cut.ToImmutableDictionary(p => new VChannel(p.Key), p => new Timestamp(p.Value));
+        return new ReadPoint(new Timestamp(guarantee), new ReadCut(confirmed)) { IsExact = isExact };
+    }
 
     private static ByteString Encode(Column column)
     {

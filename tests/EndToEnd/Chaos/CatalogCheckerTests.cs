@@ -1,8 +1,8 @@
 namespace MiniMilvus.EndToEnd.Chaos;
 
 /// <summary>
-/// Histories of one alias or user, written as "BEGIN-END VERB VALUE". A change is followed by ? if its outcome is unknown, by ! if it was
-/// rejected, and by ~ if some proxy had no catalog lease.
+/// Histories of one alias or user, written as "BEGIN-END VERB VALUE". A change is followed by ? if its outcome is unknown, and by ! if it
+/// was rejected.
 /// </summary>
 public sealed class CatalogCheckerTests
 {

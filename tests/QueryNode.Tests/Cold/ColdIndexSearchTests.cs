@@ -92,7 +92,7 @@ public sealed class ColdIndexSearchTests
     private static Task<SearchResult> SearchAsync(
         World world, LazyNode lazy, ulong at, string filter = "", MetricType metric = MetricType.L2) => world.SearchAsync(
         at, VectorOf((2 * Rows) + 5), 5, filter,
-        r => r with { VectorField = Wide, QueryCount = 1, Metric = metric, IsExact = true, OutputFields = [World.Meta] }, lazy.Node);
+        r => r.Exact() with { VectorField = Wide, QueryCount = 1, Metric = metric, OutputFields = [World.Meta] }, lazy.Node);
 
     private static float[] VectorOf(int row)
     {

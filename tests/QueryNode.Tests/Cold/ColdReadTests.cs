@@ -48,14 +48,14 @@ public sealed class ColdReadTests
             foreach (var change in searches)
             {
                 Task<SearchResult> AskAsync(QueryNodeRole node) => world.SearchAsync(at, [.. World.VectorOf(7), .. World.VectorOf(120, 2)],
-                    25, filter, r => change(r with { IsExact = true, OutputFields = s_output }), node);
+                    25, filter, r => change(r.Exact() with { OutputFields = s_output }), node);
                 AssertSame(await AskAsync(world.Node), await AskAsync(lazy.Node));
             }
 
             foreach (var change in queries)
             {
                 Task<RetrieveResult> AskAsync(QueryNodeRole node) =>
-                    world.RetrieveAsync(at, filter, r => change(r with { IsExact = true, OutputFields = s_output }), node);
+                    world.RetrieveAsync(at, filter, r => change(r.Exact() with { OutputFields = s_output }), node);
                 var (expected, found) = (await AskAsync(world.Node), await AskAsync(lazy.Node));
                 Assert.Equal(expected.Count, found.Count);
                 AssertSame(expected.Columns, found.Columns);

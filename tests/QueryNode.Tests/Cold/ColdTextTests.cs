@@ -72,7 +72,7 @@ public sealed class ColdTextTests
             ColdReadTests.AssertSame(await DenseAsync(scan), await DenseAsync(lazy));
 
             Task<SearchResult> DenseAsync(LazyNode on) =>
-                world.SearchAsync(at, World.VectorOf(1), 100, filter, r => r with { IsExact = true }, on.Node);
+                world.SearchAsync(at, World.VectorOf(1), 100, filter, r => r.Exact(), on.Node);
         }
     }
 
@@ -109,11 +109,10 @@ public sealed class ColdTextTests
     }
 
     private static Task<SearchResult> SearchAsync(World world, LazyNode lazy, ulong at, string filter, params string[] queries) =>
-        world.SearchAsync(at, [], 40, filter, r => r with
+        world.SearchAsync(at, [], 40, filter, r => r.Exact() with
         {
             VectorField = s_terms.Id,
             Metric = MetricType.BM25,
-            IsExact = true,
             QueryCount = queries.Length,
             ByteQueries = [.. queries.Select(q => TokenCounts.Of(s_analyzer, q))],
         }, lazy.Node);

@@ -83,10 +83,10 @@ internal static class Cases
         yield return ("ignore growing", r with { Options = r.Options with { IgnoreGrowing = true } });
         yield return ("no output", r with { OutputFields = [] });
         yield return ("all output", r with { OutputFields = AllFields, SchemaVersion = 2 });
-        yield return ("old guarantee", r with { Guarantee = At(12) });
-        yield return ("exactly at an insert", r with { Guarantee = At(12), IsExact = true });
-        yield return ("exactly at an upsert", r with { Guarantee = At(21), IsExact = true, TopK = 50 });
-        yield return ("cut", r with { Cut = Cut(0, 21), TopK = 50 });
+        yield return ("old guarantee", r with { Point = ReadPoint.AtLeast(At(12)) });
+        yield return ("exactly at an insert", r with { Point = ReadPoint.Exactly(At(12)) });
+        yield return ("exactly at an upsert", r with { Point = ReadPoint.Exactly(At(21)), TopK = 50 });
+        yield return ("cut", r with { Point = Cut(0, 21), TopK = 50 });
         if (!r.Options.IsByElement)
         {
             var page = r with { TopK = 90, Options = r.Options with { IsPage = true } };
@@ -103,7 +103,8 @@ internal static class Cases
     {
         var r = new RetrieveRequest
         {
-            Collection = World.Collection, Channels = Channels, Guarantee = At(Dataset.LastSecond), OutputFields = [Dataset.Serial],
+            Collection = World.Collection, Channels = Channels, Point = ReadPoint.AtLeast(At(Dataset.LastSecond)),
+            OutputFields = [Dataset.Serial],
         };
         (string Name, RetrieveRequest Request)[] scopes =
         [
@@ -111,11 +112,11 @@ internal static class Cases
             ("partition", r with { Partitions = [World.Other] }),
             ("shard", r with { Channels = [Channels[1]] }),
             ("ignore growing", r with { IgnoreGrowing = true }),
-            ("old guarantee", r with { Guarantee = At(12) }),
-            ("exactly at an insert", r with { Guarantee = At(12), IsExact = true }),
-            ("exactly at an upsert", r with { Guarantee = At(21), IsExact = true }),
-            ("cut at an insert", r with { Cut = Cut(1, 12) }),
-            ("cut at an upsert", r with { Cut = Cut(0, 21) }),
+            ("old guarantee", r with { Point = ReadPoint.AtLeast(At(12)) }),
+            ("exactly at an insert", r with { Point = ReadPoint.Exactly(At(12)) }),
+            ("exactly at an upsert", r with { Point = ReadPoint.Exactly(At(21)) }),
+            ("cut at an insert", r with { Point = Cut(1, 12) }),
+            ("cut at an upsert", r with { Point = Cut(0, 21) }),
         ];
         (string Name, RetrieveRequest Request)[] shapes =
         [
@@ -128,7 +129,7 @@ internal static class Cases
             ("all output", r with { OutputFields = AllFields, SchemaVersion = 2, Limit = 70 }),
             ("order with nulls last", r with { Order = Order(new OrderTerm(World.Age, IsDescending: true)), Offset = 2, Limit = 9 }),
             ("order with nulls first", r with { Order = Order(new OrderTerm(World.Age, NullsFirst: true)), Limit = 50 }),
-            ("order of insertion", r with { Order = Order(new OrderTerm(Dataset.Serial)), Limit = 90, Cut = Cut(0, 21) }),
+            ("order of insertion", r with { Order = Order(new OrderTerm(Dataset.Serial)), Limit = 90, Point = Cut(0, 21) }),
             ("order by two fields", r with { Order = Order(new(Dataset.Text, IsDescending: true), new(Dataset.Serial)), Limit = 4 }),
             ("order without a limit", r with { Order = Order(new OrderTerm(Dataset.Text)), OutputFields = AllFields, SchemaVersion = 2 }),
             ("page that ends by size", r with { PageBytes = 900, Limit = 1000 }),
@@ -153,13 +154,15 @@ internal static class Cases
 
     private static RowOrder Order(params OrderTerm[] terms) => new([.. terms]);
 
-    private static ReadCut Cut(int shard, int second) => new(ReadCut.None.Confirmed.Add(Channels[shard], At(second)));
+    private static ReadPoint Cut(int shard, int second) =>
+        new(At(Dataset.LastSecond), new(ReadCut.None.Confirmed.Add(Channels[shard], At(second))));
 
     private static Timestamp At(int second) => new(Dataset.TickOf(second));
 
     private static SearchRequest Target(FieldId field, MetricType metric, bool isByElement = false) => WithQueries(new SearchRequest
     {
-        Collection = World.Collection, Channels = Channels, Guarantee = At(Dataset.LastSecond), OutputFields = [Dataset.Serial],
+        Collection = World.Collection, Channels = Channels, Point = ReadPoint.AtLeast(At(Dataset.LastSecond)),
+        OutputFields = [Dataset.Serial],
         VectorField = field, Metric = metric, TopK = 12, Queries = default, QueryCount = 0,
         Options = new() { IsByElement = isByElement, Ef = 512, Probes = 64 },
     }, 1);

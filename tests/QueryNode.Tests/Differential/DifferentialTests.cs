@@ -76,8 +76,8 @@ public sealed class DifferentialTests
         {
             object?[] values = [.. requests.OfType<object>().Select(property.GetValue).Distinct()];
             var inner = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
-            return inner.Name.EndsWith("Options", StringComparison.Ordinal) && !inner.IsEnum ? NeverVaried(inner, values)
-                : values.Length > 1 ? [] : [property.Name];
+            var isNested = inner == typeof(ReadPoint) || (inner.Name.EndsWith("Options", StringComparison.Ordinal) && !inner.IsEnum);
+            return isNested ? NeverVaried(inner, values) : values.Length > 1 ? [] : [property.Name];
         });
 
     private static async Task CompareAsync(

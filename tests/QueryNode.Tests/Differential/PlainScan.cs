@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.QueryNode.Tests.Differential;
 
@@ -26,9 +25,7 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     public IEnumerable<ScoredRow> Rank(SearchRequest request, int query)
     {
         var (field, sign) = (request.VectorField, Sign(request));
-        var live = Live(
-                request.Channels, request.Partitions, request.Options.IgnoreGrowing, request.Cut,
-                request.IsExact ? request.Guarantee : null)
+        var live = Live(request.Channels, request.Partitions, request.Options.IgnoreGrowing, request.Point)
             .Where(r => r.Vectors.GetValueOrDefault(field) is { Length: > 0 }).ToList();
         var vector = Cases.QueryOf(request, query);
         var score = request.Metric == MetricType.BM25
@@ -48,8 +45,7 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     public List<Row> Retrieve(RetrieveRequest request)
     {
         const int rowBytes = 12; // The size that a node assumes for a row without vectors or texts.
-        var rows = Live(
-                request.Channels, request.Partitions, request.IgnoreGrowing, request.Cut, request.IsExact ? request.Guarantee : null)
+        var rows = Live(request.Channels, request.Partitions, request.IgnoreGrowing, request.Point)
             .Where(Cases.Filters[request.Filter]);
         var sorted = rows.GroupBy(r => r.Key).OrderBy(_ => 0);
         foreach (var (field, isDescending, nullsFirst) in request.Order?.Terms ?? [])
@@ -74,9 +70,9 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     }
 
     private IEnumerable<Row> Live(
-        ImmutableArray<VChannel> channels, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, ReadCut cut, Timestamp? exact)
+        ImmutableArray<VChannel> channels, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, ReadPoint point)
     {
-        var now = exact is { } at ? at.UnixMilliseconds / 1000 : Dataset.LastSecond;
+        var now = point.IsExact ? point.Timestamp.UnixMilliseconds / 1000 : Dataset.LastSecond;
         var segments = Dataset.Segments.Where(s => channels.Contains(Cases.Channels[Dataset.ShardOf(s)])
             && (partitions.IsEmpty || partitions.Contains(Dataset.PartitionOf(s))) && !(ignoreGrowing && Growing.Contains(s))).ToList();
         return Rows.Where(r => segments.Contains(r.Segment) && r.Second <= Until(r)
@@ -84,8 +80,9 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
             && !Deletions.Any(d => r.Second < d.Second && d.Second <= Until(r) && d.Keys.Contains(r.Key)
                 && (d.Partition == PartitionId.All || d.Partition == Dataset.PartitionOf(r.Segment))));
 
-        long Until(Row row) =>
-            cut.Confirmed.TryGetValue(Cases.Channels[Dataset.ShardOf(row.Segment)], out var tick) ? tick.UnixMilliseconds / 1000 : now;
+        long Until(Row row) => point.Cut.Confirmed.TryGetValue(Cases.Channels[Dataset.ShardOf(row.Segment)], out var tick)
+            ? tick.UnixMilliseconds / 1000
+            : now;
     }
 
     /// <summary>The texts differ in their first letter.</summary>

@@ -68,10 +68,10 @@ internal sealed class Scenario : IAsyncDisposable
     public Timestamp At(int second) => new(_world.Base + Dataset.TickOf(second));
 
     public ValueTask<SearchResult> SearchAsync(SearchRequest r) => Node.SearchAsync(
-        r with { Collection = _collection.Id, Channels = Own(r.Channels), Guarantee = Own(r.Guarantee), Cut = Own(r.Cut) }, default);
+        r with { Collection = _collection.Id, Channels = Own(r.Channels), Point = Own(r.Point) }, default);
 
     public ValueTask<RetrieveResult> RetrieveAsync(RetrieveRequest r) => Node.RetrieveAsync(
-        r with { Collection = _collection.Id, Channels = Own(r.Channels), Guarantee = Own(r.Guarantee), Cut = Own(r.Cut) }, default);
+        r with { Collection = _collection.Id, Channels = Own(r.Channels), Point = Own(r.Point) }, default);
 
     public Task SetTimeToLiveAsync(int seconds)
     {
@@ -135,6 +135,8 @@ internal sealed class Scenario : IAsyncDisposable
     private bool IsInherited(Deletion deletion) => IsFork && deletion.Second < Dataset.Rows[^1].Second;
 
     private Timestamp Own(Timestamp tick) => tick.Plus(_world.Base);
+
+    private ReadPoint Own(ReadPoint point) => point with { Timestamp = Own(point.Timestamp), Cut = Own(point.Cut) };
 
     private ReadCut Own(ReadCut cut) => new(cut.Confirmed.ToImmutableDictionary(p => Own([p.Key])[0], p => Own(p.Value)));
 
