@@ -86,12 +86,13 @@ public sealed class ReadProfileTests
 
     private async Task<ReadTimes> ReadRemotelyAsync(Func<CancellationToken, Task> end, Type? expectedError, CancellationToken ct)
     {
+        var isCalling = new TaskCompletionSource();
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(k => k.Listen(IPAddress.Loopback, 0, l => l.Protocols = HttpProtocols.Http2));
         builder.Services.AddGrpc();
-        builder.Services.AddSingleton(
-            new QueryNodeGrpcService(new SlowNode(_time, end), null!, new CatalogView(null!, _time), null!, _onNode, _time));
+        var node = new SlowNode(_time, isCalling.Task, end);
+        builder.Services.AddSingleton(new QueryNodeGrpcService(node, null!, new CatalogView(null!, _time), null!, _onNode, _time));
         await using var server = builder.Build();
         server.MapGrpcService<QueryNodeGrpcService>();
         await server.StartAsync(CancellationToken.None);
@@ -99,16 +100,18 @@ public sealed class ReadProfileTests
         using var connections = new Connections(shown: null);
         var remote = new RemoteQueryNode(connections.Connect(server.Urls.Single()));
         var profile = ReadProfile.Begin(_time);
-        var error = await Record.ExceptionAsync(
-            () => remote.RetrieveAsync(new() { Collection = default, Channels = [], Point = ReadPoint.AtLeast(default) }, ct).AsTask());
+        var read = remote.RetrieveAsync(new() { Collection = default, Channels = [], Point = ReadPoint.AtLeast(default) }, ct).AsTask();
+        isCalling.SetResult(); // The node may not advance the clock before the profile knows of the call.
+        var error = await Record.ExceptionAsync(() => read);
         Assert.Equal(expectedError, error?.GetType());
         return profile.Measure();
     }
 
-    private sealed class SlowNode(ManualTime time, Func<CancellationToken, Task> end) : IQueryNode
+    private sealed class SlowNode(ManualTime time, Task start, Func<CancellationToken, Task> end) : IQueryNode
     {
         public async ValueTask<RetrieveResult> RetrieveAsync(RetrieveRequest request, CancellationToken ct)
         {
+            await start;
             using (ReadProfile.Enter(ReadPhase.Log))
             {
                 time.Advance(s_ofNode.Log);
