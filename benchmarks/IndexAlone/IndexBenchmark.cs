@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 
 namespace MiniMilvus.Freshness;

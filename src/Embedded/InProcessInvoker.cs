@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Engine;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Transport;

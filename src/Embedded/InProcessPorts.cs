@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Engine.Lifecycle;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host;
 using MiniMilvus.Index.Quantized.Kernels;
 

@@ -1,6 +1,5 @@
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Engine.Lifecycle;
-using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Proxy.Grpc;
 

@@ -1,4 +1,5 @@
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host.Cli;
 
 if (args is [] or ["run", ..] or [['-', ..], ..])

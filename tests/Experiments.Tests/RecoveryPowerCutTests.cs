@@ -63,7 +63,7 @@ public sealed class RecoveryPowerCutTests
         }
 
         var disks = server.SelectMany(a => a.GetTypes()).Where(type => type.IsClass && type.IsAssignableTo(typeof(IDisk)));
-        var hooks = typeof(HostOptions).Assembly.GetType("MiniMilvus.Engine.Wiring.ServerHooks", throwOnError: true)!;
+        var hooks = typeof(HostOptions).Assembly.GetType("MiniMilvus.Engine.Lifecycle.ServerHooks", throwOnError: true)!;
         Assert.Equal(["ReadOnlyDisk", "RealDisk", "SimulatedMount"], disks.Select(type => type.Name).Order());
         Assert.DoesNotContain(
             hooks.GetProperties().Concat(typeof(HostOptions).GetProperties()),

@@ -1,6 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 

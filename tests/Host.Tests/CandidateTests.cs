@@ -1,5 +1,5 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 

@@ -5,7 +5,7 @@ using MiniMilvus.Coordinator.Ddl;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Storage;

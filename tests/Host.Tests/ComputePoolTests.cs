@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Host.Tests;

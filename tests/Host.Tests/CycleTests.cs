@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -1,5 +1,5 @@
 using MiniMilvus.Contracts.Wire.Common;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Commands;

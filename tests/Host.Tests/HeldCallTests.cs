@@ -6,7 +6,7 @@ using Grpc.Health.V1;
 using Grpc.Net.Client;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Launcher;
 using MiniMilvus.Storage.Catalog;
 

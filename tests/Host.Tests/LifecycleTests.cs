@@ -2,8 +2,9 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Engine.Lifecycle;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;

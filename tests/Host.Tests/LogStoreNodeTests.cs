@@ -1,6 +1,8 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
+using MiniMilvus.Engine.Lifecycle;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Transport;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;

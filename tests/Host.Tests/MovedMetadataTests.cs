@@ -1,6 +1,6 @@
 using System.Buffers;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;

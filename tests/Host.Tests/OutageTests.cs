@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Lifecycle;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Tests.Deployments;
 using MiniMilvus.Host.Wiring;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Host.Tests;

@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Streaming;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host.Tests.Compatibility;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;

@@ -1,5 +1,5 @@
 using MiniMilvus.Engine.Configuration;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -1,9 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Maintenance.Doctor;

@@ -9,7 +9,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Transport;

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Grpc.Net.Client;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 
 namespace MiniMilvus.Host.Tests;
 

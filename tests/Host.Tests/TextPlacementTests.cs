@@ -1,5 +1,5 @@
 using System.Text.Json;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 
 namespace MiniMilvus.Host.Tests;
 

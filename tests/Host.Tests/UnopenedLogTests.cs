@@ -1,5 +1,4 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;

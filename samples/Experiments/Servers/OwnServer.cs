@@ -2,7 +2,6 @@ using System.Globalization;
 using System.IO.Enumeration;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.Launcher;
 using MiniMilvus.Storage.Objects;

@@ -16,7 +16,7 @@ public static class StationTable
         Row(Station.ChannelAppender, 4, "sent", "Proxy/Streaming/ChannelAppender", "sent to the pchannel's owner"),
         Row(Station.AppendService, 5, "accepted", "StreamingNode/Append/AppendService", "this node owns the channel in this term") with
         {
-            Through = new("Engine/Wiring/AssignmentResolver", "finds the owner, local or remote"),
+            Through = new("Engine/Composition/AssignmentResolver", "finds the owner, local or remote"),
         },
         Row(Station.TimeTickStage, 6, "stamped", "StreamingNode/Append/TimeTickStage", "has a unique, increasing timetick"),
         Row(Station.SegmentStage, 7, "in a segment", "StreamingNode/Append/SegmentStage", "assigned to a growing segment"),

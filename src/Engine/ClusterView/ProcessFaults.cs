@@ -1,6 +1,7 @@
 using System.Text.Json;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Woodpecker;
 

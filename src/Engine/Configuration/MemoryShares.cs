@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.DataNode;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Segments.Compaction;

@@ -1,7 +1,8 @@
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Storage;
 
 namespace MiniMilvus.Engine.Deployment;

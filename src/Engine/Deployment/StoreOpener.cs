@@ -1,7 +1,8 @@
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Disk;

@@ -1,6 +1,8 @@
 using MiniMilvus.Core;
+using MiniMilvus.Engine.Composition;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Host;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;

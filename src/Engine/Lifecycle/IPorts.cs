@@ -1,4 +1,4 @@
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
 
 namespace MiniMilvus.Engine.Lifecycle;
 

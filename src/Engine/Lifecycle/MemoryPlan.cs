@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Engine.Configuration;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host;
 using MiniMilvus.Transport;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.Proxy.Access;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using MiniMilvus.Coordinator;
 using MiniMilvus.Engine.ClusterView;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Host;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Storage.Catalog;

@@ -1,5 +1,5 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
 
 namespace MiniMilvus.Engine.Lifecycle;
 

@@ -1,5 +1,6 @@
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Host;
 
 namespace MiniMilvus.Engine.Lifecycle;

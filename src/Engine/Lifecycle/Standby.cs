@@ -1,4 +1,4 @@
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Host;
 
 namespace MiniMilvus.Engine.Lifecycle;

@@ -1,6 +1,6 @@
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Host;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Woodpecker.LogStore;

@@ -3,7 +3,7 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Configuration;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Maintenance.Backups;

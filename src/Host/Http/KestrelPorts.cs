@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging.Console;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Lifecycle;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Storage.Disk;

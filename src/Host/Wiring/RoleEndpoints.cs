@@ -1,6 +1,7 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.ClusterView;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Subscriptions;

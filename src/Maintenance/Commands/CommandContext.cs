@@ -1,5 +1,6 @@
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host;
 using MiniMilvus.Transport;
 

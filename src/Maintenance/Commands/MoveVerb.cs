@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Storage;

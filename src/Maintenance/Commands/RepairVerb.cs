@@ -1,5 +1,5 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Maintenance.Repair;
 

@@ -2,7 +2,7 @@ using Apache.Arrow;
 using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Disk;
 

@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Storage;

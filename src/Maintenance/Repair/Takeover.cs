@@ -4,7 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;

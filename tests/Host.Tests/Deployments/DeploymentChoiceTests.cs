@@ -1,7 +1,7 @@
 using System.Text;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Deployment;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Storage.Meta;

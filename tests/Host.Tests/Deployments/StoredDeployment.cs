@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Engine.Lifecycle;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Disk;

@@ -1,5 +1,5 @@
 using MiniMilvus.Contracts.Subscriptions;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Storage.Meta;
 using static MiniMilvus.Host.Tests.Subscriptions.EventReader;

@@ -5,7 +5,7 @@ using Grpc.Net.Client;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host.Tests.Keys;
 
 namespace MiniMilvus.Host.Tests.Subscriptions;

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Maintenance.Backups;

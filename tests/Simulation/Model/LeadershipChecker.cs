@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Engine.Links;
+using MiniMilvus.Engine.Ownership;
 using MiniMilvus.Simulation.World;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;

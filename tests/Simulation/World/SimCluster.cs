@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Streaming;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Simulation.Scheduling;

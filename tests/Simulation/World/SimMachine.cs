@@ -1,5 +1,5 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Machine;
 using MiniMilvus.Simulation.Scheduling;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Disk;

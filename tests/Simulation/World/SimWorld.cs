@@ -1,7 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
-using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Engine.Composition;
 using MiniMilvus.Host;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
