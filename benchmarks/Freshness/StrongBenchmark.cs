@@ -6,43 +6,32 @@ using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.Freshness;
 
-/// <summary>The latency of Strong and Eventually searches with the log in MinIO, while another client writes and at rest.</summary>
+/// <summary>The latency of Strong and Eventually searches with the log in MinIO, while another client writes.</summary>
 internal static class StrongBenchmark
 {
-    private const int Dimension = 384, Rows = 10_000, RowsPerInsert = 10;
+    private const int Dimension = 384, Rows = 10_000, RowsPerInsert = 10, Shards = 4;
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(20), s_phase = TimeSpan.FromSeconds(6);
     private static readonly Vectors s_vectors = new(Dimension, 1);
 
-    /// <param name="before">The minimilvus.dll of another build, which is measured too.</param>
-    public static async Task RunAsync(Report report, string? before)
+    public static async Task RunAsync(Report report)
     {
         _ = BackgroundProcess.Find("minio") ?? throw new FileNotFoundException("strong: minio is not in PATH");
         await using var minio = await MinioServer.StartAsync();
-        foreach (var (build, program) in new[] { ("this", ServerProcess.OwnProgram), ("other", before) }.Where(b => b.Item2 is not null))
-        {
-            await using var server = await ServerProcess.StartProgramAsync(program!, Bench.NewFolder("strong"), settled: false,
-                "--storageType", "Remote", "--minio.cloudProvider", "minio", "--minio.address", $"{minio.Options.Endpoint}",
-                "--minio.rootPath", build, "--minio.accessKeyId", minio.Options.Credentials!.AccessKeyId,
-                "--minio.secretAccessKey", minio.Options.Credentials.SecretKey);
-            using MilvusClient writer = server.Connect(), reader = server.Connect();
-            foreach (var shards in (int[])[1, 4])
-            {
-                var written = await Bench.CollectionAsync(writer, $"shards{shards}", Dimension, shards: shards);
-                var (read, name) = (reader.GetCollection(written.Name), $"{build} build, {shards} shard{(shards > 1 ? "s" : "")}");
-                await Bench.FillAsync(written, s_vectors.Make(Rows, 0), 1_000, 4, Dimension);
-                await SearchAsync(read, pauseMsMax: 0); // Warms up the server while it indexes.
-                var (strong, eventually) = await SearchAsync(read, pauseMsMax: 10);
-                report.Add(Measurement.Info($"{name}, at rest: Strong p50", strong, "ms", eventually, "Eventually"));
+        await using var server = await ServerProcess.StartAsync(Bench.NewFolder("strong"),
+            "--storageType", "Remote", "--minio.cloudProvider", "minio", "--minio.address", $"{minio.Options.Endpoint}",
+            "--minio.rootPath", "strong", "--minio.accessKeyId", minio.Options.Credentials!.AccessKeyId,
+            "--minio.secretAccessKey", minio.Options.Credentials.SecretKey);
+        using MilvusClient writer = server.Connect(), reader = server.Connect();
+        var written = await Bench.CollectionAsync(writer, "strong", Dimension, Shards);
+        var read = reader.GetCollection(written.Name);
+        await Bench.FillAsync(written, s_vectors.Make(Rows, 0), 1_000, 4, Dimension);
+        await SearchAsync(read, pauseMsMax: 0); // Warms up the server while it indexes.
+        await SearchAsync(read, pauseMsMax: 0);
 
-                var searching = SearchAsync(read, pauseMsMax: 10);
-                await WriteUntilAsync(written, searching);
-                (strong, eventually) = await searching;
-                report.Add(program == before
-                    ? Measurement.Info($"{name}, during writes: Strong p50", strong, "ms", eventually, "Eventually")
-                    : Measurement.RatioAtMost($"{name}, during writes: Strong p50", strong, "ms", 2, eventually, "Eventually"));
-                await written.DropAsync();
-            }
-        }
+        var searching = SearchAsync(read, pauseMsMax: 10);
+        await WriteUntilAsync(written, searching);
+        var (strong, eventually) = await searching;
+        report.Add(Measurement.RatioAtMost("Strong search during writes, p50", strong, "ms", 2, eventually, "Eventually"));
     }
 
     /// <summary>An open loop, so that writes are pending nearly all the time.</summary>

@@ -1,10 +1,18 @@
 namespace MiniMilvus.Benchmarks.Headline;
 
-/// <summary>A figure of MiniMilvus, and the baseline from the same run.</summary>
-internal sealed record Comparison(double Value, double Baseline, string Unit, string Peer)
+/// <summary>A figure of MiniMilvus and its baseline, from the same repeats. The better one is bold if their ranges are apart.</summary>
+internal sealed record Comparison(Spread Ours, Spread Baseline, string BaselineName, string Unit)
 {
-    public double Ratio => Value / Baseline;
+    public string OurCell => Cell(Ours, Baseline);
 
-    /// <summary>The peer without its version or configuration.</summary>
-    public string Product => Peer.Split(' ')[0];
+    public string BaselineCell => $"{BaselineName}: {Cell(Baseline, Ours)}";
+
+    /// <summary>A rate, such as MB/s, is better if it is higher. Every other unit is a cost.</summary>
+    private bool IsRate => Unit.Contains('/', StringComparison.Ordinal);
+
+    private string Cell(Spread figure, Spread other)
+    {
+        var wins = IsRate ? other.IsBelow(figure) : figure.IsBelow(other);
+        return wins ? $"**{figure}**" : $"{figure}";
+    }
 }

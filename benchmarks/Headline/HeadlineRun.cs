@@ -1,85 +1,97 @@
 using System.Diagnostics;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using MiniMilvus.Benchmarks.Measuring;
-using MiniMilvus.Launcher;
+using MiniMilvus.Benchmarks.Peers;
+using RunFiles = MiniMilvus.Experiments.RunFiles;
 using ThisMachine = MiniMilvus.Experiments.ThisMachine;
 
 namespace MiniMilvus.Benchmarks.Headline;
 
-/// <summary>Runs the benchmarks of <see cref="HeadlineTables"/>, each in its own process. An interrupted run of a commit resumes.</summary>
-/// <param name="suite">The tables to measure, and the name of their result file.</param>
-internal sealed class HeadlineRun(string suite)
+/// <summary>The command that measures every published row, each repeat in a new process, and rewrites the pages.</summary>
+internal static class HeadlineRun
 {
-    private readonly string[] _commands = HeadlineTables.CommandsOf(suite);
+    /// <summary>What is measured. A commit that changes only results or documents does not restart an interrupted run.</summary>
+    private static readonly string[] s_code = ["src", "samples", "benchmarks", "Directory.*", ":!benchmarks/results", ":!*.md"];
 
-    private string Results => $"benchmarks/results/{suite}.jsonl";
-
-    /// <param name="measures">False to rewrite the tables from the stored results.</param>
-    public async Task RunAsync(Report report, bool measures)
+    /// <param name="measures">False to rewrite the pages from the stored results.</param>
+    /// <returns>Whether nothing is left to measure.</returns>
+    public static async Task<bool> RunAsync(Report report, bool measures)
     {
         if (!File.Exists("MiniMilvus.sln"))
         {
             throw new FileNotFoundException("headline: run this command in the root of the checkout");
         }
 
+        List<string> incomplete = [];
         if (measures)
         {
-            await MeasureAsync(report, ThisMachine.Commit[..7]);
+            incomplete = await HeadlineSchedule.RunAsync(
+                StoredRun.ResultFile, await CommitAsync(), ThisMachine.Describe(), benchmark => MeasureAsync(report, benchmark));
         }
 
-        // The README quotes several suites.
-        var header = Stored(Results)[0];
-        var figures = Directory.GetFiles(Path.GetDirectoryName(Results)!, "*.jsonl").SelectMany(file => Stored(file).Skip(1));
-        HeadlineTables.Write(
-            suite,
-            $"Commit {header["commit"]}, on {header["machine"]} ([results](../{Results})).",
-            figures.ToLookup(line => $"{line["benchmark"]}", line => line.Deserialize(MeasurementJson.Default.Measurement)!));
+        if (incomplete.Count > 0)
+        {
+            report.Note($"Repeats are missing for: {string.Join(", ", incomplete)}. Fix the errors above and run headline again.");
+        }
+
+        WritePages(StoredRun.ReadAll(StoredRun.ResultFile));
+        return incomplete.Count == 0;
     }
 
-    private async Task MeasureAsync(Report report, string commit)
+    private static void WritePages(List<StoredRun> runs)
     {
-        var host = ThisMachine.Describe();
-        var machine = $"{host.Cores} {host.Processor} cores with {host.OperatingSystem} and {host.Runtime}";
-        var header = JsonSerializer.Serialize(new { commit, machine });
-        if (!File.Exists(Results) || File.ReadLines(Results).FirstOrDefault() != header)
+        File.WriteAllText(HeadlineTables.Page, HeadlineTables.Rewrite(File.ReadAllText(HeadlineTables.Page), runs));
+        if (RecallPlot.Render(runs) is { } plot)
         {
-            await File.WriteAllLinesAsync(Results, [header]);
+            File.WriteAllText(RecallPlot.ImageFile, plot);
         }
 
-        var servers = suite != HeadlineTables.Main ? [] : new Dictionary<string, string>
-        {
-            ["JIT"] = ServerProgram.Own, ["NATIVE"] = await PublishAsync("Native"), ["COMPOSITE"] = await PublishAsync("Composite"),
-        };
-        foreach (var command in _commands.Except(Stored(Results).Select(line => $"{line["benchmark"]}")))
-        {
-            report.Note($"== {command}");
-            var (code, output) = await DotnetAsync(
-                [typeof(HeadlineRun).Assembly.Location, .. command.Split(' ').Select(a => servers.GetValueOrDefault(a, a)), "--json"]);
-            var lines = output.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonNode.Parse(line)!).ToList();
-            lines.ForEach(line => line["benchmark"] = command);
-            // Exit code 1 also means a missed target, which is a result. A failed check of the data is not.
-            var isValid = code is 0 or 1 && !lines.Exists(line => $"{line["target"]}" == "must hold" && !(bool)line["holds"]!);
-            report.Note(isValid ? $"{lines.Count} figures" : $"FAILED with exit code {code}:\n{output}");
-            await File.AppendAllLinesAsync(Results, isValid ? lines.Select(line => line.ToJsonString()) : []);
-        }
-
-        async Task<string> PublishAsync(string kind)
-        {
-            var folder = $"obj/headline/{commit}/{kind}";
-            var (code, output) = File.Exists($"{folder}/minimilvus") ? (0, "")
-                : await DotnetAsync(["publish", "src/Host", "-c", "Release", $"-p:{kind}=true", "-o", folder]);
-            return code == 0 ? $"{folder}/minimilvus" : throw new InvalidOperationException(output);
-        }
+        var (engines, samples) = RunFiles.Read(ReadmeTable.EnginesFolder, "Freshness");
+        File.WriteAllText(ReadmeTable.Page, new ReadmeTable(runs, engines, samples).Rewrite(File.ReadAllText(ReadmeTable.Page)));
     }
 
-    private static List<JsonNode> Stored(string file) => [.. File.ReadLines(file).Select(line => JsonNode.Parse(line)!)];
-
-    private static async Task<(int Code, string Output)> DotnetAsync(string[] arguments)
+    private static async Task<string> CommitAsync()
     {
+        var timeout = TimeSpan.FromMinutes(1);
+        var changes = await PeerProcess.RunAsync(timeout, ["git", "status", "--porcelain", "--", .. s_code]);
+        if (changes.Trim().Length > 0)
+        {
+            throw new ArgumentException($"headline: expected committed code, found changes:\n{changes}");
+        }
+
+        return (await PeerProcess.RunAsync(timeout, ["git", "log", "-1", "--format=%H", "--", .. s_code])).Trim();
+    }
+
+    /// <returns>Null if the benchmark failed.</returns>
+    private static async Task<List<Measurement>?> MeasureAsync(Report report, string benchmark)
+    {
+        report.Note($"== {benchmark}");
+        var clock = Stopwatch.StartNew();
+        string[] arguments = [typeof(HeadlineRun).Assembly.Location, .. benchmark.Split(' '), "--json"];
         using var process = Process.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
         var output = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
-        return (process.ExitCode, output);
+        var figures = output.Split('\n').Where(line => line.StartsWith('{'))
+            .Select(line => JsonSerializer.Deserialize(line, MeasurementJson.Default.Measurement)!).ToList();
+        var failure = FailureOf(benchmark, process.ExitCode, figures);
+        report.Note($"== {benchmark}, after {clock.Elapsed.TotalSeconds:N0} s: {failure ?? "stored"}");
+        return failure is null ? figures : null;
+    }
+
+    /// <summary>Exit code 1 also means a missed target, which is a result. A failed check of the data is not.</summary>
+    private static string? FailureOf(string benchmark, int exitCode, List<Measurement> figures)
+    {
+        if (exitCode is not (0 or 1))
+        {
+            return $"FAILED with exit code {exitCode}";
+        }
+
+        if (figures.Find(figure => figure is { Target: Report.CheckTarget, Holds: false }) is { } check)
+        {
+            return $"FAILED {check.Name} (found {check.Unit})";
+        }
+
+        var missing = Array.Find(HeadlineRow.All, row => row.Benchmark == benchmark && !figures.Exists(f => f.Name == row.Figure));
+        return missing is null ? null : $"FAILED to measure '{missing.Figure}'";
     }
 }

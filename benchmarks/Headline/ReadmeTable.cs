@@ -1,52 +1,68 @@
 using MiniMilvus.Experiments;
-using static MiniMilvus.Benchmarks.Headline.HeadlineTables;
 
 namespace MiniMilvus.Benchmarks.Headline;
 
-/// <summary>Repeats a few figures of <see cref="HeadlineTables"/> and of the comparison of engines. The better one is bold.</summary>
-internal static class ReadmeTable
+/// <summary>The README's figures: a few rows of the benchmark page, and of the experiments' comparison of engines.</summary>
+internal sealed class ReadmeTable(IReadOnlyList<StoredRun> runs, RunRecord engines, IReadOnlyList<Sample> samples)
 {
-    /// <summary>A smaller difference is within the variation between runs.</summary>
-    private const double FactorMin = 1.15;
+    public const string Page = "README.md";
+    public const string EnginesFolder = "docs/runs/engines";
+    private const string Ordinary = "ordinary", Native = "native", Pgvector = "pgvector", Redis = "Redis (AOF)";
 
-    /// <param name="find">Returns the figure of the row with this pattern.</param>
-    public static string Write(Func<string, Comparison> find)
+    public string Rewrite(string page) => HeadlineTables.Replace(page, marker => marker switch
     {
-        var samples = RunFiles.Read("docs/runs/engines", "Freshness").Samples.ToLookup(sample => sample.Setup);
-        (string Measure, Comparison Figure)[] rows =
-        [
-            ("Insert until a search finds the row", Engines("ms", "ordinary", "pgvector", Freshness)),
-            ("The same", Engines("ms", "ordinary", "Redis (AOF)", Freshness)),
-            ("Outage after `kill -9`, native server", Engines("s", "native", "pgvector", Outage)),
-            ("The same, ordinary build", Engines("s", "ordinary", "pgvector", Outage)),
-            ("Anonymous memory, ordinary build", Engines("MB", "ordinary", "Redis (AOF)", s => s.Of("anonymous_mb").Mean()?.Value)),
-            ("Mapped files in memory", Engines("MB", "ordinary", "Redis (AOF)", s => s.Of("mapped_mb").Mean()?.Value)),
-            ("CPU time of a search for ten texts", find("no filter, at rest, metadata index: pgvector")),
-            ("The same, filtered to one file", find("one file, at rest, metadata index: pgvector")),
-            ("Searches per second, eight clients", find("k 10, recall 0.99, 8 clients: MiniMilvus")),
-            ("Searches per CPU second, one client", find("k 10, recall 0.99, one client: MiniMilvus")),
-        ];
-        return string.Join('\n', ["| measure | MiniMilvus | other |", "|---|---:|---:|", .. rows.Select(r => Line(r.Measure, r.Figure))]);
+        "origin" => Origin(),
+        "readme" => Table(),
+        _ => throw new FormatException($"{Page}: expected the marker origin or readme, found '{marker}'"),
+    });
 
-        Comparison Engines(string unit, string build, string peer, Func<IEnumerable<Sample>, double?> measure)
-        {
-            return new(Of(new(Backends.Local, build)), Of(new(peer)), unit, peer);
-
-            double Of(Setup setup) => measure(samples[setup]) ?? throw new FormatException($"engines: too few samples of '{setup.Label}'");
-        }
+    private string Origin()
+    {
+        var processor = StoredRun.CommonProcessor(
+            runs.Select(run => run.Machine).Append(engines.Machine),
+            $"repeat the run in {EnginesFolder} on the benchmarks' processor, and then run headline --tables");
+        var commits = HeadlineTables.DescribeCommits(runs.Select(run => run.Commit).Prepend(engines.Commit));
+        var repeats = Rows().Select(row => row.Figure is { } figure ? Math.Min(figure.Ours.Repeats, figure.Baseline.Repeats) : 0);
+        return $"Measured at {commits}, on {processor}. {HeadlineTables.DescribeRepeats(repeats)}";
     }
 
-    private static double? Freshness(IEnumerable<Sample> samples) => samples.Of("send_to_found_ms", Prober.Insert).Median()?.Value;
-
-    private static double? Outage(IEnumerable<Sample> samples) =>
-        samples.Of("outage_s") is { Count: > 0 } kills ? Statistics.Rank([.. kills.Select(s => s.Value).Order()], 50) : null;
-
-    private static string Line(string measure, Comparison figure)
+    private string Table()
     {
-        var isRate = figure.Unit.StartsWith("searches", StringComparison.Ordinal);
-        var (unit, advantage) = isRate ? ("", figure.Ratio) : ($" {figure.Unit.Split(' ')[0]}", 1 / figure.Ratio);
-        return $"| {measure} | {Cell(figure.Value, advantage)} | {figure.Product}: {Cell(figure.Baseline, 1 / advantage)} |";
+        var lines = Rows().Select(row => row.Figure is { } figure
+            ? $"| {row.Measure} ({figure.Unit}) | {row.Build} | {figure.OurCell} | {figure.BaselineCell} |"
+            : $"| {row.Measure} | {row.Build} | {HeadlineTables.NotMeasured} | |");
+        return string.Join('\n', ["| measure | build | MiniMilvus | other |", "|---|---|---:|---:|", .. lines]);
+    }
 
-        string Cell(double value, double factor) => factor >= FactorMin ? $"**{Round(value)}{unit}**" : $"{Round(value)}{unit}";
+    private (string Measure, string Build, Comparison? Figure)[] Rows() =>
+    [
+        Engine("Insert until a Strong search finds the row", "ms", Ordinary, Pgvector, "send_to_found_ms", Prober.Insert),
+        Engine("The same", "ms", Ordinary, Redis, "send_to_found_ms", Prober.Insert),
+        Engine("Outage after `kill -9`", "s", Ordinary, Pgvector, "outage_s"),
+        Engine("The same", "s", Native, Pgvector, "outage_s"),
+        Engine("Anonymous memory", "MB", Ordinary, Redis, "anonymous_mb"),
+        Engine("Mapped files in memory", "MB", Ordinary, Redis, "mapped_mb"),
+        Benchmark("Strong search for ten texts", "no filter, at rest"),
+        Benchmark("The same, filtered to one file", "one file, at rest"),
+        Benchmark("Bounded search, eight clients", "8 clients"),
+        Benchmark("The same, one client", "one client"),
+    ];
+
+    private (string, string, Comparison?) Benchmark(string measure, string figure) =>
+        (measure, Ordinary, HeadlineRow.All.Single(row => row.Figure == figure).Compare(runs));
+
+    private (string, string, Comparison?) Engine(
+        string measure, string unit, string build, string peer, string metric, string? series = null)
+    {
+        return (measure, build, new(Of(new(Backends.Local, build)), Of(new(peer)), peer.Split(' ')[0], unit));
+
+        // The samples of one repeat share a process, so each repeat contributes only its median.
+        Spread Of(Setup setup)
+        {
+            var repeats = samples.Where(sample => sample.Setup == setup).Of(metric, series).ToLookup(s => s.Repeat, s => s.Value);
+            return repeats.Count > 0
+                ? Spread.Of(repeats.Select(values => Spread.Of(values).Median))
+                : throw new FormatException($"{EnginesFolder}: expected samples of {metric} for '{setup.Label}', found none");
+        }
     }
 }

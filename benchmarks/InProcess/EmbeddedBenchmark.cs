@@ -1,65 +1,54 @@
 using System.Diagnostics;
 using System.Text.Json;
-using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Benchmarks.Peers;
 
 namespace MiniMilvus.Benchmarks.InProcess;
 
 /// <summary>
-/// The embedded database against sqlite-vec. Each is loaded once and closed, and then reopened by new processes in interleaved rounds.
-/// A round times the opening with its first search, searches for a while to warm up, and then measures latency and recall.
+/// The embedded database against sqlite-vec. Each is loaded and closed, and then reopened by a new process. That process times the opening
+/// with its first search, searches for a while to warm up, and then measures latency and recall.
 /// </summary>
 internal static class EmbeddedBenchmark
 {
     public const string ReopenVerb = "embedded-reopen";
     public const int Batch = 1_000;
     private const string Ours = "MiniMilvus", Theirs = $"sqlite-vec {SqliteVecStore.Version}";
-    private const int Rounds = 5;
     private const int Searches = 100;
     private static readonly TimeSpan s_warmUp = TimeSpan.FromSeconds(5);
 
-    public static async Task RunAsync(Report report, IndexData data)
+    public static async Task RunAsync(Report report, int rows)
     {
+        var data = await Dataset.OpenAsync(report, rows);
         await SqliteVecStore.FetchAsync();
         var root = Directory.CreateDirectory(Bench.NewFolder("embedded"));
         try
         {
-            var queries = Path.Combine(root.FullName, "queries.json");
-            await File.WriteAllTextAsync(queries, JsonSerializer.Serialize(data.ReadQueries().Chunk(data.Floats)));
-            var (ours, theirs) = (await LoadAsync(Ours), await LoadAsync(Theirs));
-            for (var round = 0; round < Rounds; round++)
-            {
-                foreach (var store in new[] { ours, theirs })
-                {
-                    store.Rounds.Add(JsonSerializer.Deserialize<Round>(await PeerProcess.RunAsync(
-                        TimeSpan.FromMinutes(10), "dotnet", typeof(Round).Assembly.Location, ReopenVerb, store.Name, store.Folder.FullName,
-                        queries))!);
-                }
-            }
-
-            var truth = data.ReadTruth().Chunk(IndexData.TopK).ToArray();
-            Add("warm search, p50", "ms", store => Median(store, round => round.SearchMilliseconds));
-            Add("reopen and first search", "ms", store => Median(store, round => round.OpenMilliseconds));
-            Add("recall@10", "%", store => 100 * Median(store, round => Recall(round, truth)));
-            Add("load", "s", store => store.LoadSeconds);
-            Add("peak memory after reopening", "MB", store => Median(store, round => round.PeakBytes / 1e6));
-            Add("disk space", "MB", store => store.Folder.GetFiles("*", SearchOption.AllDirectories).Sum(file => file.Length) / 1e6);
-
-            void Add(string name, string unit, Func<Store, double> figure) =>
-                report.Add(Measurement.Info(name, figure(ours), unit, figure(theirs), Theirs));
+            var queriesFile = Path.Combine(root.FullName, "queries.json");
+            await File.WriteAllTextAsync(queriesFile, JsonSerializer.Serialize(Enumerable.Range(0, Dataset.Queries).Select(data.Query)));
+            var (ours, theirs) = (await MeasureAsync(Ours, queriesFile), await MeasureAsync(Theirs, queriesFile));
+            report.Add(Measurement.Info("warm search, p50", ours.SearchMilliseconds, "ms", theirs.SearchMilliseconds, Theirs));
+            report.Add(Measurement.Info("reopen and first search", ours.OpenMilliseconds, "ms", theirs.OpenMilliseconds, Theirs));
+            report.Add(Measurement.Info("peak memory after reopening", ours.PeakBytes / 1e6, "MB", theirs.PeakBytes / 1e6, Theirs));
         }
         finally
         {
             root.Delete(recursive: true);
         }
 
-        async Task<Store> LoadAsync(string name)
+        async Task<Round> MeasureAsync(string name, string queriesFile)
         {
-            var (folder, rows, clock) = (root.CreateSubdirectory(name), data.ReadRows(), Stopwatch.StartNew());
-            await using var store = await OpenAsync(name, folder.FullName);
-            await store.LoadAsync(rows, data.Floats);
-            return new Store(name, folder, clock.Elapsed.TotalSeconds, []);
+            var folder = root.CreateSubdirectory(name).FullName;
+            await using (var store = await OpenAsync(name, folder))
+            {
+                await store.LoadAsync(data.Values, Dataset.Dimension);
+            }
+
+            var round = JsonSerializer.Deserialize<Round>(await PeerProcess.RunAsync(
+                TimeSpan.FromMinutes(10), "dotnet", typeof(Round).Assembly.Location, ReopenVerb, name, folder, queriesFile))!;
+            var recall = round.Hits.Select((hits, query) => data.Recall(query, hits)).Average();
+            report.Check($"{name} reaches a recall of {Dataset.RecallMin}", recall >= Dataset.RecallMin, $"{recall:0.000}");
+            return round;
         }
     }
 
@@ -70,9 +59,9 @@ internal static class EmbeddedBenchmark
         var clock = Stopwatch.StartNew();
         await using var store = await OpenAsync(name, folder);
         var (first, opening) = (await store.SearchAsync(queries[^1]), clock.Elapsed);
-        if (first.Count != IndexData.TopK)
+        if (first.Count != Dataset.K)
         {
-            throw new InvalidOperationException($"{name}: expected {IndexData.TopK} hits after reopening, found {first.Count}");
+            throw new InvalidOperationException($"{name}: expected {Dataset.K} hits after reopening, found {first.Count}");
         }
 
         for (var i = 0; clock.Elapsed < opening + s_warmUp; i++)
@@ -95,13 +84,6 @@ internal static class EmbeddedBenchmark
 
     private static Task<IEmbeddedStore> OpenAsync(string name, string folder) =>
         name == Ours ? MiniMilvusStore.OpenAsync(folder) : SqliteVecStore.OpenAsync(folder);
-
-    private static double Median(Store store, Func<Round, double> figure) => Bench.Median(store.Rounds.Select(figure));
-
-    private static double Recall(Round round, int[][] truth) =>
-        round.Hits.Zip(truth, (found, nearest) => nearest.Count(key => found.Contains(key))).Average() / IndexData.TopK;
-
-    private sealed record Store(string Name, DirectoryInfo Folder, double LoadSeconds, List<Round> Rounds);
 
     private sealed record Round(double OpenMilliseconds, double SearchMilliseconds, long PeakBytes, List<IReadOnlyList<long>> Hits);
 }

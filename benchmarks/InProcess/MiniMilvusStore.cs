@@ -1,4 +1,3 @@
-using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Client;
 using MiniMilvus.Embedded;
@@ -19,7 +18,7 @@ internal sealed class MiniMilvusStore(EmbeddedMilvus database) : IEmbeddedStore
     }
 
     public async Task<IReadOnlyList<long>> SearchAsync(float[] query) =>
-        (await database.Client.GetCollection("rows").SearchAsync<float>("vector", [query], SimilarityMetricType.L2, IndexData.TopK))
+        (await database.Client.GetCollection("rows").SearchAsync<float>("vector", [query], SimilarityMetricType.L2, Dataset.K))
             .Ids.LongIds!;
 
     public ValueTask DisposeAsync() => database.DisposeAsync();

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Data.Sqlite;
-using MiniMilvus.Benchmarks.IndexAlone;
+using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Benchmarks.Peers;
 
 namespace MiniMilvus.Benchmarks.InProcess;
@@ -45,7 +45,7 @@ internal sealed class SqliteVecStore(SqliteConnection connection) : IEmbeddedSto
 
     public Task<IReadOnlyList<long>> SearchAsync(float[] query)
     {
-        using var search = new SqliteCommand($"SELECT rowid FROM vectors WHERE vector MATCH $query AND k = {IndexData.TopK}", connection);
+        using var search = new SqliteCommand($"SELECT rowid FROM vectors WHERE vector MATCH $query AND k = {Dataset.K}", connection);
         search.Parameters.AddWithValue("$query", Blob(query));
         using var hits = search.ExecuteReader();
         var keys = new List<long>();

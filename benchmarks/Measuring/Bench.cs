@@ -9,6 +9,9 @@ internal static class Bench
 {
     public const int Dim = 128;
 
+    /// <summary>Holds embeddings and downloads between runs.</summary>
+    public static string CacheFolder => Directory.CreateDirectory(Path.Combine(Path.GetTempPath(), "minimilvus-bench-cache")).FullName;
+
     public static string NewFolder(string name) => Path.Combine(Path.GetTempPath(), $"minimilvus-bench-{name}-{Environment.ProcessId}");
 
     public static async Task<MilvusCollection> CollectionAsync(MilvusClient client, string name, int dimension = Dim, int shards = 1)

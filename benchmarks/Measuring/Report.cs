@@ -6,6 +6,8 @@ namespace MiniMilvus.Benchmarks.Measuring;
 /// <summary>A table for people, or one JSON object a line.</summary>
 internal sealed class Report(bool isJson)
 {
+    public const string CheckTarget = "must hold";
+
     private readonly List<Measurement> _all = [];
     private readonly List<string> _notes = [];
 
@@ -23,7 +25,7 @@ internal sealed class Report(bool isJson)
 
     /// <summary>A check of the data that was written; a failed one fails the run.</summary>
     public void Check(string what, bool holds, string found) =>
-        Add(new Measurement($"check: {what}", holds ? 1 : 0, found, null, "", null, "must hold", holds));
+        Add(new Measurement($"check: {what}", holds ? 1 : 0, found, null, "", null, CheckTarget, holds));
 
     /// <summary>A figure that was measured; null when it was not.</summary>
     public Measurement? Find(string name) => _all.LastOrDefault(m => m.Name == name);

@@ -34,25 +34,17 @@ internal sealed class ServerProcess : IAsyncDisposable
     public static Task<ServerProcess> StartAsync(string folder, params string[] arguments) => StartAsync(folder, settled: false, arguments);
 
     /// <param name="settled">Compiles everything at once, so that no compiler thread of the runtime starts later.</param>
-    public static Task<ServerProcess> StartAsync(string folder, bool settled, params string[] arguments) =>
-        StartProgramAsync(OwnProgram, folder, settled, arguments);
-
-    /// <param name="program">The minimilvus.dll or native server of any build.</param>
-    public static Task<ServerProcess> StartProgramAsync(string program, string folder, bool settled = false, params string[] arguments) =>
-        StartProgramAsync(program, folder, settled ? [("DOTNET_TieredCompilation", "0")] : [], arguments);
-
-    public static async Task<ServerProcess> StartProgramAsync(
-        string program, string folder, (string Name, string Value)[] environment, string[] arguments)
+    public static async Task<ServerProcess> StartAsync(string folder, bool settled, params string[] arguments)
     {
         string[] all =
         [
-            .. ServerProgram.Command(program), "run", "--data", folder, "--grpc-port", "0", "--http-port", "0", "--log-level", "Warning",
+            .. ServerProgram.Command(OwnProgram), "run", "--data", folder, "--grpc-port", "0", "--http-port", "0", "--log-level", "Warning",
             .. arguments,
         ];
         var start = new ProcessStartInfo(all[0], all[1..]);
-        foreach (var (name, value) in environment)
+        if (settled)
         {
-            start.Environment[name] = value;
+            start.Environment["DOTNET_TieredCompilation"] = "0";
         }
 
         var server = new BackgroundProcess("the server", start) { KillsDescendants = false };
@@ -69,16 +61,8 @@ internal sealed class ServerProcess : IAsyncDisposable
         }
     }
 
-    public long WorkingSet
-    {
-        get
-        {
-            _server.Process.Refresh();
-            return _server.Process.WorkingSet64;
-        }
-    }
-
-    public long PeakWorkingSet => checked((long)new ProcessTree(Id).PeakBytes);
+    /// <summary>Resident memory without mapped files.</summary>
+    public double AnonymousBytes => new ProcessTree(Id).Memory.Anonymous;
 
     /// <summary>
     /// What the process has caused so far (Linux: /proc/PID/io). Storage bytes are those of pages written or read at the storage layer;
@@ -89,38 +73,6 @@ internal sealed class ServerProcess : IAsyncDisposable
         var lines = File.ReadAllLines($"/proc/{Id}/io").Select(l => l.Split(": "))
             .ToDictionary(p => p[0], p => long.Parse(p[1], CultureInfo.InvariantCulture));
         return (lines["write_bytes"], lines["read_bytes"], lines["syscw"], lines["syscr"]);
-    }
-
-    public async Task<double> MetricAsync(string name)
-    {
-        using var http = new HttpClient();
-        var text = await http.GetStringAsync(new Uri($"http://{Http}/metrics"));
-        return text.Split('\n')
-            .Where(l => l.StartsWith(name + " ", StringComparison.Ordinal) || l.StartsWith(name + "{", StringComparison.Ordinal))
-            .Sum(l => double.Parse(l[(l.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
-    }
-
-    public async Task WaitForMetricAsync(string name, double atMost)
-    {
-        var timeout = TimeSpan.FromMinutes(5);
-        var began = Stopwatch.GetTimestamp();
-        while (await MetricAsync(name) > atMost)
-        {
-            if (Stopwatch.GetElapsedTime(began) > timeout)
-            {
-                throw new TimeoutException($"{name}: expected at most {atMost} within {timeout}");
-            }
-
-            await Task.Delay(100);
-        }
-    }
-
-    /// <summary>SIGTERM, then SIGKILL after a minute; the folder stays for the next process.</summary>
-    public Task StopAsync()
-    {
-        _keepsFolder = true;
-        _server.Signal("TERM");
-        return _server.KillAsync(gracePeriod: TimeSpan.FromMinutes(1));
     }
 
     /// <summary>SIGKILL; the folder stays for the next process.</summary>

@@ -9,9 +9,6 @@ internal sealed class PassageData
 {
     public const int Dimensions = 768, TextWords = 150, FileRows = 40;
 
-    /// <summary>The vector, the text, and about 100 bytes of key and metadata.</summary>
-    public const int RowBytes = (sizeof(float) * Dimensions) + (WordLength * TextWords) + 100;
-
     private const int Clusters = 500, IntrinsicDimension = 48, Vocabulary = 100_000, WordLength = 7;
 
     private readonly Random _random = new(2);
@@ -30,12 +27,10 @@ internal sealed class PassageData
     public static string KeyOf(int row) =>
         (new UInt128(0x9E37_79B9_7F4A_7C15, 0xF39C_C060_5CED_C835) * (uint)(row + 1)).ToString("x32", CultureInfo.InvariantCulture);
 
-    public static string SourceOf(int file) => $"docs/file-{file}.pdf";
-
     public static string MetadataOf(int row)
     {
         var (file, page) = Math.DivRem(row, FileRows);
-        return $$"""{"source":"{{SourceOf(file)}}","page":{{page}},"team":{{file % 10}},"user":{{file % 100}}}""";
+        return $$"""{"source":"docs/file-{{file}}.pdf","page":{{page}},"team":{{file % 10}},"user":{{file % 100}}}""";
     }
 
     /// <summary>Unit vectors in overlapping clusters of a low intrinsic dimension, with noise in every dimension.</summary>

@@ -20,40 +20,22 @@ internal sealed class PassageWorkload
         _queries = [.. _data.NextVectors(Queries).Chunk(Dimensions)];
         _questions = _data.NextTexts(Queries, QuestionWords);
         _similarities = Array.ConvertAll(_queries, _ => new float[rows]);
-        Requests = new()
-        {
-            ["dense"] = Dense(_ => null, (_, _) => true),
-            ["a tenth"] = Dense(query => $"metadata['team'] == {query % 10}", (query, file) => file % 10 == query % 10),
-            ["a hundredth"] = Dense(query => $"metadata['user'] == {query}", (query, file) => file % 100 == query),
-            ["one file"] = Dense(query => FileFilter(FileOf(query)), (query, file) => file == FileOf(query)),
-            ["BM25"] = new(query => Collection.SearchAsync("sparse", [_questions[query]], K, Parameters(null))),
-            ["hybrid"] = new(query => HybridAsync(query, ConsistencyLevel.BoundedStaleness)),
-            ["get"] = new(query => Collection.GetAsync("id", [KeyOf(query * 977 % rows)], new() { OutputFields = { "text" } })),
-            ["count"] = new(_ => Collection.CountAsync()),
-        };
-
-        int FileOf(int query) => query * 7 % (rows / FileRows);
     }
 
     /// <summary>Replaced when the server restarts.</summary>
     public required MilvusClient Client { get; set; }
 
-    public OrderedDictionary<string, Request> Requests { get; }
-
-    /// <summary>The number of inserts that were retried because of backpressure.</summary>
-    public int Rejections { get; private set; }
-
     public MilvusCollection Collection => Client.GetCollection(Name);
 
-    /// <returns>The number of failed attempts.</returns>
-    public static async Task<int> RetryAsync(Func<Task> call)
+    /// <summary>Retries after backpressure, and while a restarted server loads the collection.</summary>
+    public static async Task RetryAsync(Func<Task> call)
     {
         for (var failures = 0; ; failures++)
         {
             try
             {
                 await call();
-                return failures;
+                return;
             }
             catch (MilvusException e) when (e.IsRetriable && failures < 1000)
             {
@@ -101,17 +83,11 @@ internal sealed class PassageWorkload
             FieldData.CreateJson("metadata", Array.ConvertAll(rows, MetadataOf)),
             FieldData.CreateFloatVector("vector", vectors, Dimensions),
         ];
-        Rejections += await RetryAsync(() => Collection.InsertAsync(columns));
+        await RetryAsync(() => Collection.InsertAsync(columns));
     }
 
     public async Task<bool> IsIndexedAsync() =>
         (await Collection.DescribeIndexAsync("vector")).All(index => index.State == IndexState.Finished);
-
-    public async Task ReplaceAsync(int file)
-    {
-        await Collection.DeleteAsync(FileFilter(file));
-        await InsertAsync([.. Enumerable.Range(file * FileRows, FileRows)]);
-    }
 
     public Task HybridAsync(int query, ConsistencyLevel level) => Collection.HybridSearchAsync(
         [
@@ -120,33 +96,19 @@ internal sealed class PassageWorkload
         ],
         new RrfReranker(), K, new HybridSearchParameters { OutputFields = { "text", "metadata" }, ConsistencyLevel = level });
 
-    private static string FileFilter(int file) => $"metadata['source'] == '{SourceOf(file)}'";
+    public Task<SearchResults> DenseAsync(int query) => Collection.SearchAsync<float>(
+        "vector", [_queries[query]], SimilarityMetricType.Cosine, K,
+        new SearchParameters { OutputFields = { "text", "metadata" }, ConsistencyLevel = ConsistencyLevel.BoundedStaleness });
 
-    private static SearchParameters Parameters(string? filter) =>
-        new() { Expression = filter, OutputFields = { "text", "metadata" }, ConsistencyLevel = ConsistencyLevel.BoundedStaleness };
-
-    /// <param name="passes">Whether the filter of a query passes a file.</param>
-    private Request Dense(Func<int, string?> filterOf, Func<int, int, bool> passes)
+    public async Task<double> RecallAsync()
     {
-        return new(SearchAsync, RecallAsync);
-
-        Task<SearchResults> SearchAsync(int query) =>
-            Collection.SearchAsync<float>("vector", [_queries[query]], SimilarityMetricType.Cosine, K, Parameters(filterOf(query)));
-
-        async Task<double> RecallAsync()
+        var found = 0.0;
+        foreach (var (query, similarities) in _similarities.Index())
         {
-            var found = 0.0;
-            foreach (var (query, similarities) in _similarities.Index())
-            {
-                var exact = Enumerable.Range(0, similarities.Length).Where(row => passes(query, row / FileRows))
-                    .OrderByDescending(row => similarities[row]).Take(K).Select(KeyOf);
-                found += exact.Intersect((await SearchAsync(query)).Ids.StringIds ?? []).Count();
-            }
-
-            return found / (Queries * K);
+            var exact = Enumerable.Range(0, similarities.Length).OrderByDescending(row => similarities[row]).Take(K).Select(KeyOf);
+            found += exact.Intersect((await DenseAsync(query)).Ids.StringIds ?? []).Count();
         }
-    }
 
-    /// <param name="RunAsync">Takes the number of a query.</param>
-    internal sealed record Request(Func<int, Task> RunAsync, Func<Task<double>>? RecallAsync = null);
+        return found / (Queries * K);
+    }
 }

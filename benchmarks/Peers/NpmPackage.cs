@@ -1,8 +1,8 @@
-using MiniMilvus.Benchmarks.IndexAlone;
+using MiniMilvus.Benchmarks.Measuring;
 
 namespace MiniMilvus.Benchmarks.Peers;
 
-/// <summary>The authors of usearch and sqlite-vec publish their headers and binaries on npm.</summary>
+/// <summary>The authors of sqlite-vec publish its binaries on npm.</summary>
 internal static class NpmPackage
 {
     private static readonly TimeSpan s_limit = TimeSpan.FromMinutes(3);
@@ -10,7 +10,7 @@ internal static class NpmPackage
     /// <summary>Extracts one file or folder of a package, unless it is cached, and returns its path.</summary>
     public static async Task<string> FetchAsync(string name, string version, string entry)
     {
-        var folder = Directory.CreateDirectory(Path.Combine(IndexData.Folder, $"{name}-{version}")).FullName;
+        var folder = Directory.CreateDirectory(Path.Combine(Bench.CacheFolder, $"{name}-{version}")).FullName;
         var path = Path.Combine(folder, "package", entry);
         if (!Path.Exists(path))
         {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Client;
 using MiniMilvus.Experiments;
 using Npgsql;
@@ -20,15 +21,11 @@ internal abstract class DocumentStore(Target server, Documents documents)
     public static DocumentStore Of(Target target, Documents documents) => target switch
     {
         PgvectorTarget postgres => new Postgres(postgres, documents),
-        ChromaTarget chroma => new Chroma(chroma, documents),
         _ => new Milvus((Server)target, documents),
     };
 
-    /// <summary>Returns when searches use a vector index of all rows.</summary>
+    /// <summary>Returns when all rows are indexed. Only pgvector needs metadata indexes to be declared.</summary>
     public abstract Task LoadAsync();
-
-    /// <returns>False if the server has no metadata index to declare, because it indexes automatically.</returns>
-    public virtual Task<bool> IndexMetadataAsync() => Task.FromResult(false);
 
     /// <summary>Deletes the chunks of a file by its metadata, and inserts them again.</summary>
     public abstract Task ReplaceAsync(int file);
@@ -60,13 +57,13 @@ internal abstract class DocumentStore(Target server, Documents documents)
         /// <summary>Searches are Strong, because the peers also see every committed write.</summary>
         public override async Task<(long Id, string Text)[]> SearchAsync(DocumentFilter filter, string plan, int query)
         {
-            var found = await Collection.SearchAsync("vector", [Data.Vectors.Query(query)], Table.Metric, Documents.K, new()
+            var found = await Collection.SearchAsync("vector", [Data.Vectors.Query(query)], Table.Metric, Dataset.K, new()
             {
                 ConsistencyLevel = ConsistencyLevel.Strong,
                 OutputFields = { "text" },
                 ExtraParameters = { ["ef"] = plan },
                 Expression = filter.Key is null ? null
-                    : $"metadata['{filter.Key}'] {(filter.IsRange ? ">=" : "==")} {JsonSerializer.Serialize(filter.ConstantOf(query))}",
+                    : $"metadata['{filter.Key}'] == {JsonSerializer.Serialize(filter.ConstantOf(query))}",
             });
             return [.. (found.Ids.LongIds ?? []).Zip(found.FieldsData.OfType<FieldData<string>>().SelectMany(column => column.Data))];
         }
@@ -94,13 +91,8 @@ internal abstract class DocumentStore(Target server, Documents documents)
             await _server.CreateAsync(Table, default);
             await _server.DefineAsync($"ALTER TABLE {Table.Name} ADD metadata jsonb STORAGE PLAIN, ADD text text STORAGE PLAIN", default);
             await _server.LoadAsync(Table, Target.Keys(0, Data.Texts.Length).Select(ValuesOf), default);
-        }
-
-        public override async Task<bool> IndexMetadataAsync()
-        {
             var indexes = Data.Filters.Select(f => f.Key).OfType<string>().Select(key => $"CREATE INDEX ON {Table.Name} ({ValueOf(key)});");
             await _server.DefineAsync($"{string.Concat(indexes)} ANALYZE {Table.Name}", default);
-            return true;
         }
 
         public override async Task ReplaceAsync(int file)
@@ -120,9 +112,9 @@ internal abstract class DocumentStore(Target server, Documents documents)
                     + "SET plan_cache_mode = force_generic_plan", [], default);
             }
 
-            var where = filter.Key is null ? "$2 = 0" : $"{ValueOf(filter.Key)} {(filter.IsRange ? ">=" : "=")} $2";
+            var where = filter.Key is null ? "$2 = 0" : $"{ValueOf(filter.Key)} = $2";
             var rows = await PgvectorTarget.QueryAsync(connection,
-                $"SELECT id, text FROM {Table.Name} WHERE {where} ORDER BY (embedding <#> $1){(isScan ? " + 0" : "")} LIMIT {Documents.K}",
+                $"SELECT id, text FROM {Table.Name} WHERE {where} ORDER BY (embedding <#> $1){(isScan ? " + 0" : "")} LIMIT {Dataset.K}",
                 [PgvectorTarget.ToHalf(Data.Vectors.Query(query).ToArray()), filter.ConstantOf(query)], default);
             return [.. rows.Select(row => ((long)row[0], (string)row[1]))];
         }
@@ -131,46 +123,5 @@ internal abstract class DocumentStore(Target server, Documents documents)
 
         private object[] ValuesOf(long row) =>
             [row, PgvectorTarget.ToHalf(Data.Vectors.Copy(row)), JsonSerializer.SerializeToDocument(Data.Metadata[row]), Data.Texts[row]];
-    }
-
-    private sealed class Chroma(ChromaTarget server, Documents documents) : DocumentStore(server, documents)
-    {
-        private readonly ChromaTarget _server = server;
-
-        /// <summary>One ef, which reaches the recall, because asking for more results would also return their text.</summary>
-        public override IReadOnlyList<string> Plans => ["40"];
-
-        public override async Task LoadAsync()
-        {
-            await _server.CreateAsync(Table with { Index = Table.Index with { Ef = 40 } }, default);
-            await Target.InBatchesAsync(0, Data.Texts.Length, _server.BatchRows, inFlight: 1, AddAsync);
-        }
-
-        public override async Task ReplaceAsync(int file)
-        {
-            await _server.PostAsync(Table, "delete", new { where = new { source = Documents.SourceOf(file) } }, default);
-            await AddAsync(Documents.RowsOf(file));
-        }
-
-        public override async Task<(long Id, string Text)[]> SearchAsync(DocumentFilter filter, string plan, int query)
-        {
-            var condition = new Dictionary<string, object> { [filter.IsRange ? "$gte" : "$eq"] = filter.ConstantOf(query) };
-            var found = await _server.PostAsync(Table, "query", new
-            {
-                query_embeddings = new[] { Data.Vectors.Query(query) },
-                n_results = Documents.K,
-                include = (string[])["documents"],
-                where = filter.Key is null ? null : new Dictionary<string, object> { [filter.Key] = condition },
-            }, default);
-            return [.. ChromaTarget.KeysOf(found.GetProperty("ids")[0]).Zip(found.GetProperty("documents")[0].Deserialize<string[]>()!)];
-        }
-
-        private Task<JsonElement> AddAsync(long[] rows) => _server.PostAsync(Table, "add", new
-        {
-            ids = ChromaTarget.Ids(rows),
-            embeddings = rows.Select(Data.Vectors.Copy).Select(ChromaTarget.Bytes),
-            documents = rows.Select(row => Data.Texts[row]),
-            metadatas = rows.Select(row => Data.Metadata[row]),
-        }, default);
     }
 }

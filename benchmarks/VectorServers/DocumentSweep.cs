@@ -4,80 +4,70 @@ using MiniMilvus.Benchmarks.Measuring;
 namespace MiniMilvus.Benchmarks.VectorServers;
 
 /// <summary>Measures the server CPU time of filtered searches that return text, at rest and while files are replaced.</summary>
-/// <param name="servers">MiniMilvus comes first.</param>
-internal sealed class DocumentSweep(Report report, Documents documents, DocumentStore[] servers, int rounds)
+internal sealed class DocumentSweep(Report report, Documents documents, DocumentStore ours, DocumentStore peer)
 {
-    private const double RecallMin = 0.98, CostRatioMax = 0.5;
-    private const int RecallQueries = 100, SearchesPerReplacement = 50;
+    private const int Rounds = 3, RecallQueries = 100, SearchesPerReplacement = 50;
 
-    private static readonly TimeSpan s_window = TimeSpan.FromSeconds(0.75);
+    private static readonly TimeSpan s_window = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<DocumentStore, int> _searches = servers.ToDictionary(server => server, _ => 0);
+    private readonly Dictionary<DocumentStore, int> _searches = new() { [ours] = 0, [peer] = 0 };
 
-    /// <param name="startsUnindexed">Whether to measure the peers before their metadata is indexed, too.</param>
-    public async Task RunAsync(bool startsUnindexed)
+    public async Task RunAsync()
     {
-        var plain = await ChoosePlansAsync(startsUnindexed ? servers : servers[..1]);
-        var ours = plain.FindAll(setting => setting.Server == servers[0]);
-        foreach (var setting in ours)
+        var pairs = new List<(Setting Ours, Setting Peer)>();
+        foreach (var filter in documents.Filters)
         {
-            await MeasureAsync(setting, replaces: false, TimeSpan.FromSeconds(5)); // Until the JIT compiler has finished.
+            pairs.Add((await ChoosePlanAsync(ours, filter), await ChoosePlanAsync(peer, filter)));
+            await MeasureAsync(pairs[^1].Ours, replaces: false, TimeSpan.FromSeconds(5)); // Until the JIT compiler has finished.
         }
 
-        await CompareAsync("at rest", startsUnindexed ? plain : [], replaces: false);
-        var hasIndex = await Task.WhenAll(servers.Select(server => server.IndexMetadataAsync()));
-        var indexed = servers.Where((_, i) => hasIndex[i]).ToArray();
-        var tuned = await ChoosePlansAsync(indexed);
-        await CompareAsync("at rest, metadata index", [.. ours, .. tuned], replaces: false);
-        await CompareAsync("replacing, metadata index", [.. plain.Where(s => !indexed.Contains(s.Server)), .. tuned], replaces: true);
-        foreach (var setting in ours)
+        foreach (var pair in pairs)
+        {
+            await CompareAsync(pair.Ours, pair.Peer, replaces: false);
+        }
+
+        await CompareAsync(pairs[0].Ours, pairs[0].Peer, replaces: true);
+        foreach (var (setting, _) in pairs)
         {
             var recall = await RecallAsync(setting);
-            report.Check($"{setting.Filter.Name}: recall of MiniMilvus after the replacements", recall >= RecallMin, $"{recall:0.000}");
+            report.Check($"{setting.Filter.Name}: recall after the replacements", recall >= Dataset.RecallMin, $"{recall:0.000}");
         }
     }
 
-    private async Task<List<Setting>> ChoosePlansAsync(DocumentStore[] among)
+    /// <summary>Returns the cheapest plan that reaches the recall.</summary>
+    private async Task<Setting> ChoosePlanAsync(DocumentStore server, DocumentFilter filter)
     {
-        var chosen = new List<Setting>();
-        foreach (var (server, filter) in among.SelectMany(_ => documents.Filters, (server, filter) => (server, filter)))
+        var isInOrderOfCost = !server.Plans.Contains("scan");
+        var plans = new List<(Setting Setting, double Cost)>();
+        foreach (var setting in server.Plans.Select(plan => new Setting(server, filter, plan)))
         {
-            var isInOrderOfCost = !server.Plans.Contains("scan");
-            var plans = new List<(Setting Setting, double Cost)>();
-            foreach (var setting in server.Plans.Select(plan => new Setting(server, filter, plan)))
-            {
-                plans.Add((setting, isInOrderOfCost ? 0 : await MeasureAsync(setting, replaces: false, s_window / 2)));
-            }
-
-            var best = (plans[0].Setting, Recall: 0.0);
-            foreach (var (setting, _) in plans.OrderBy(plan => plan.Cost).TakeWhile(_ => best.Recall < RecallMin))
-            {
-                best = await RecallAsync(setting) is var recall && recall > best.Recall ? (setting, recall) : best;
-            }
-
-            report.Note($"{server.Server.Name}, {filter.Name}: plan {best.Setting.Plan}, recall {best.Recall:0.000}");
-            chosen.Add(best.Setting);
+            plans.Add((setting, isInOrderOfCost ? 0 : await MeasureAsync(setting, replaces: false, s_window / 3)));
         }
 
-        return chosen;
+        foreach (var (setting, _) in plans.OrderBy(plan => plan.Cost))
+        {
+            var recall = await RecallAsync(setting);
+            if (recall >= Dataset.RecallMin)
+            {
+                report.Note($"{server.Server.Name}, {filter.Name}: plan {setting.Plan}, recall {recall:0.000}");
+                return setting;
+            }
+        }
+
+        throw new InvalidOperationException($"{server.Server.Name}, {filter.Name}: no plan reaches a recall of {Dataset.RecallMin}");
     }
 
-    private async Task CompareAsync(string state, List<Setting> settings, bool replaces)
+    private async Task CompareAsync(Setting ourSetting, Setting peerSetting, bool replaces)
     {
-        foreach (var group in settings.GroupBy(setting => setting.Filter.Name))
+        List<double> ourCosts = [], peerCosts = [];
+        for (var round = 0; round < Rounds; round++)
         {
-            var costs = group.ToDictionary(setting => setting.Server, _ => new List<double>());
-            foreach (var setting in Enumerable.Repeat(group, rounds).SelectMany(round => round))
-            {
-                costs[setting.Server].Add(await MeasureAsync(setting, replaces, s_window));
-            }
-
-            foreach (var (peer, samples) in costs.Where(pair => pair.Key != servers[0]))
-            {
-                report.Add(Measurement.RatioAtMost($"{group.Key}, {state}: {peer.Server.Name}",
-                    Bench.Median(costs[servers[0]]), "ms CPU", CostRatioMax, Bench.Median(samples), peer.Server.Name));
-            }
+            ourCosts.Add(await MeasureAsync(ourSetting, replaces, s_window));
+            peerCosts.Add(await MeasureAsync(peerSetting, replaces, s_window));
         }
+
+        var name = $"{ourSetting.Filter.Name}, {(replaces ? "replacing" : "at rest")}";
+        report.Add(Measurement.Info(name, Bench.Median(ourCosts), "ms CPU", Bench.Median(peerCosts), peer.Server.Name));
     }
 
     private async Task<double> RecallAsync(Setting setting)

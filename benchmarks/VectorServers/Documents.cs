@@ -1,22 +1,21 @@
 using System.Numerics.Tensors;
 using System.Text;
+using MiniMilvus.Benchmarks.Measuring;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 
-/// <summary>A condition on one metadata key, whose constant differs between queries.</summary>
+/// <summary>An equality on one metadata key, whose constant differs between queries.</summary>
 /// <param name="Key">Null for no filter.</param>
-/// <param name="IsRange">Whether the condition is "at least". Otherwise it is an equality.</param>
-internal sealed record DocumentFilter(string Name, string? Key, bool IsRange, Func<int, object> ConstantOf);
+internal sealed record DocumentFilter(string Name, string? Key, Func<int, object> ConstantOf);
 
 /// <summary>Chunks of text with a vector and metadata, 40 to a file.</summary>
 internal sealed class Documents
 {
-    public const int K = 10;
     private const int FileChunks = 40, TextLength = 2_000, Teams = 10, FirstYear = 2000, Years = 25;
 
     private readonly Dictionary<(DocumentFilter, int), int[]> _neighbors = [];
 
-    public Documents(Dataset vectors, string[] texts)
+    private Documents(Dataset vectors, string[] texts)
     {
         var random = new Random(1);
         var files = Enumerable.Range(0, (vectors.Rows / FileChunks) + 1).Select(_ => (random.Next(Teams), random.Next(Years))).ToList();
@@ -25,10 +24,9 @@ internal sealed class Documents
         Metadata = [.. Enumerable.Range(0, vectors.Rows).Select(row => MetadataOf(row, files[row / FileChunks]))];
         Filters =
         [
-            new("no filter", null, IsRange: false, _ => 0),
-            new("a tenth", "team", IsRange: false, query => query % Teams),
-            new("most rows", "year", IsRange: true, query => FirstYear + 3 + (query % 5)),
-            new("one file", "source", IsRange: false, query => SourceOf(query * 7 % Files)),
+            new("no filter", null, _ => 0),
+            new("a tenth", "team", query => query % Teams),
+            new("one file", "source", query => SourceOf(query * 7 % Files)),
         ];
     }
 
@@ -70,15 +68,14 @@ internal sealed class Documents
         if (!_neighbors.TryGetValue((filter, query), out var exact))
         {
             _neighbors[(filter, query)] = exact = [.. Enumerable.Range(0, Texts.Length).Where(Passes)
-                .OrderByDescending(row => TensorPrimitives.Dot(Vectors.Row(row).Span, Vectors.Query(query).Span)).Take(K)];
+                .OrderByDescending(row => TensorPrimitives.Dot(Vectors.Row(row).Span, Vectors.Query(query).Span)).Take(Dataset.K)];
         }
 
-        return hits.Length <= K && hits.All(hit => Passes((int)hit.Id) && hit.Text == Texts[hit.Id])
+        return hits.Length <= Dataset.K && hits.All(hit => Passes((int)hit.Id) && hit.Text == Texts[hit.Id])
             ? exact.Length == 0 ? 1 : exact.Intersect(hits.Select(hit => (int)hit.Id)).Count() / (double)exact.Length
             : throw new InvalidDataException($"{filter.Name}, query {query}: a hit does not match its row or the filter");
 
-        bool Passes(int row) => filter.Key is not { } key
-            || (filter.IsRange ? (int)Metadata[row][key] >= (int)constant : Metadata[row][key].Equals(constant));
+        bool Passes(int row) => filter.Key is not { } key || Metadata[row][key].Equals(constant);
     }
 
     private static Dictionary<string, object> MetadataOf(int row, (int Team, int Year) file) => new()

@@ -5,8 +5,7 @@ using MiniMilvus.Experiments;
 namespace MiniMilvus.Benchmarks.VectorServers;
 
 /// <summary>Measures the recall and speed of loaded servers over a range of ef. One server works at a time.</summary>
-/// <param name="window">The duration of one measurement.</param>
-internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
+internal sealed class EffortSweep(Dataset data)
 {
     public const int Clients = 8;
     private const double RecallMax = 0.99;
@@ -15,65 +14,60 @@ internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
     /// <summary>The limit of pgvector.</summary>
     private const int EfMax = 1_000;
 
+    private static readonly TimeSpan s_window = TimeSpan.FromSeconds(1), s_leadIn = TimeSpan.FromSeconds(0.25);
+
     private int _nextQuery;
 
-    public async Task<List<RecallCurve>> RunAsync(IReadOnlyList<Target> servers, IReadOnlyList<int> ks)
+    public async Task<List<RecallCurve>> RunAsync(IReadOnlyList<Target> servers)
     {
         var settings = new List<Setting>();
         foreach (var server in servers)
         {
-            foreach (var k in ks)
-            {
-                settings.AddRange(await ChooseEffortsAsync(server, k));
+            settings.AddRange(await ChooseEffortsAsync(server));
 
-                // The recall measurements have warmed the caches, but MiniMilvus also compiles its code while it runs.
-                var warmUp = TimeSpan.FromSeconds(server is Server ? 10 : 0.25);
-                await SearchForAsync(SearchOf(server, k, k, ""), Clients, warmUp);
-            }
+            // The recall measurements have warmed the caches, but MiniMilvus and the client also compile their code while they run.
+            await SearchForAsync(SearchOf(server, Dataset.K, ""), Clients, TimeSpan.FromSeconds(server is Server ? 10 : 1));
+            await server.SettleAsync(default);
         }
 
+        // Up the range of ef and down again, so that a drift in speed affects all points equally.
+        var ascending = settings.OrderBy(setting => setting.Ef).ToList();
         var samples = new List<Sample>();
-        for (var round = 0; round < rounds; round++)
+        foreach (var setting in ascending.Concat(Enumerable.Reverse(ascending)))
         {
-            foreach (var setting in settings.OrderBy(s => (s.K, s.Ef)))
+            foreach (var mode in setting.Server.Modes)
             {
-                foreach (var mode in setting.Server.Modes)
-                {
-                    samples.Add(await MeasureAsync(setting, mode));
-                }
+                samples.Add(await MeasureAsync(setting, mode));
             }
         }
 
-        return [.. settings.GroupBy(s => (s.Server.Name, s.K)).Select(g => new RecallCurve(g.Key.Name, g.Key.K, [.. g.Select(PointOf)]))];
+        return [.. settings.GroupBy(s => s.Server.Name).Select(group => new RecallCurve(group.Key, [.. group.Select(PointOf)]))];
 
         CurvePoint PointOf(Setting setting)
         {
             var modes = samples.Where(s => s.Setting == setting).GroupBy(s => s.Mode).ToList();
             return new CurvePoint(
-                setting.Ef, setting.Recall, modes.Max(mode => Bench.Median(mode.Select(s => s.PerCpuSecond))),
-                modes.Max(mode => Bench.Median(mode.Select(s => s.PerSecond))));
+                setting.Ef, setting.Recall, modes.Max(mode => mode.Average(s => s.PerCpuSecond)),
+                modes.Max(mode => mode.Average(s => s.PerSecond)));
         }
     }
 
     /// <summary>Doubles ef, starting at k, until the recall is high enough or has reached the limit of the server's precision.</summary>
-    private async Task<List<Setting>> ChooseEffortsAsync(Target server, int k)
+    private async Task<List<Setting>> ChooseEffortsAsync(Target server)
     {
         var settings = new List<Setting>();
-        for (var ef = k; ef <= EfMax; ef *= 2)
+        for (var ef = Dataset.K; ef <= EfMax; ef *= 2)
         {
-            var search = SearchOf(server, k, ef, "");
+            var search = SearchOf(server, ef, "");
             var recalls = new double[Dataset.Queries];
             await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
             {
                 for (var query = client; query < Dataset.Queries; query += Clients)
                 {
-                    var hits = await search(query);
-                    recalls[query] = hits.Length <= k
-                        ? data.Recall(query, k, hits)
-                        : throw new InvalidOperationException($"{server.Name}: expected at most {k} hits, found {hits.Length}");
+                    recalls[query] = data.Recall(query, await search(query));
                 }
             }));
-            settings.Add(new Setting(server, k, ef, recalls.Average()));
+            settings.Add(new Setting(server, ef, recalls.Average()));
             if (settings is [.., var before, var last] && (last.Recall >= RecallMax || last.Recall - before.Recall < RecallGainMin))
             {
                 break;
@@ -85,24 +79,25 @@ internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
 
     private async Task<Sample> MeasureAsync(Setting setting, string mode)
     {
-        var search = SearchOf(setting.Server, setting.K, setting.Ef, mode);
+        var search = SearchOf(setting.Server, setting.Ef, mode);
+        await SearchForAsync(search, Clients, s_leadIn); // The previous server has displaced this one from the processor's caches.
         var began = Stopwatch.GetTimestamp();
-        var perSecond = await SearchForAsync(search, Clients, window) / Stopwatch.GetElapsedTime(began).TotalSeconds;
+        var perSecond = await SearchForAsync(search, Clients, s_window) / Stopwatch.GetElapsedTime(began).TotalSeconds;
 
         var processes = setting.Server.Usage!;
         var cpu = processes.CpuSeconds;
-        var searches = await SearchForAsync(search, clients: 1, window);
+        var searches = await SearchForAsync(search, clients: 1, s_window);
         return new Sample(setting, mode, searches / (processes.CpuSeconds - cpu), perSecond);
     }
 
-    private Func<int, Task<int[]>> SearchOf(Target server, int k, int ef, string mode) => async query =>
+    private Func<int, Task<IReadOnlyList<long>>> SearchOf(Target server, int ef, string mode)
     {
-        var options = new SearchOptions(ef, k, Client.ConsistencyLevel.BoundedStaleness, Mode: mode);
-        return [.. (await server.SearchAsync(data.Table, data.Query(query).ToArray(), options, default)).Select(key => (int)key)];
-    };
+        var options = new SearchOptions(ef, Dataset.K, Client.ConsistencyLevel.BoundedStaleness, Mode: mode);
+        return query => server.SearchAsync(data.Table, data.Query(query).ToArray(), options, default);
+    }
 
     /// <returns>The number of searches.</returns>
-    private async Task<int> SearchForAsync(Func<int, Task<int[]>> search, int clients, TimeSpan duration)
+    private async Task<int> SearchForAsync(Func<int, Task> search, int clients, TimeSpan duration)
     {
         var (began, first) = (Stopwatch.GetTimestamp(), _nextQuery);
         await Task.WhenAll(Enumerable.Range(0, clients).Select(async client =>
@@ -115,7 +110,7 @@ internal sealed class EffortSweep(Dataset data, int rounds, TimeSpan window)
         return _nextQuery - first;
     }
 
-    private sealed record Setting(Target Server, int K, int Ef, double Recall);
+    private sealed record Setting(Target Server, int Ef, double Recall);
 
     private sealed record Sample(Setting Setting, string Mode, double PerCpuSecond, double PerSecond);
 }

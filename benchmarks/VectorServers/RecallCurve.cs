@@ -1,7 +1,7 @@
 namespace MiniMilvus.Benchmarks.VectorServers;
 
-/// <summary>The speed of one server at one k, in order of increasing ef.</summary>
-internal sealed record RecallCurve(string Server, int K, IReadOnlyList<CurvePoint> Points)
+/// <summary>The speed of one server, in order of increasing ef.</summary>
+internal sealed record RecallCurve(string Server, IReadOnlyList<CurvePoint> Points)
 {
     /// <summary>
     /// Interpolates between the two points around a recall, linearly in the logarithms of the rate and of the share of missed neighbors.

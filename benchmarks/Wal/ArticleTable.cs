@@ -10,24 +10,23 @@ namespace MiniMilvus.Benchmarks.Wal;
 /// </summary>
 internal static class ArticleTable
 {
-    private static readonly (string Backend, string Throughput, string? Limit, string Latency, string Published)[] s_rows =
+    private static readonly (string Backend, string Throughput, string Latency, string Published)[] s_rows =
     [
-        ("local disk", "local, 64 KiB records, 1 producer: against the best", WalThroughput.LimitName,
+        ("local disk", "local, 64 KiB records, 1 producer: against the limit",
             "local, lone append of 4 KiB, p50", "450 MB/s of 600-750 (60-75 %), 1.8 ms"),
-        ("object storage", "S3, 64 KiB records, 1 producer: against the best", null,
+        ("object storage", "S3, 64 KiB records, 1 producer: against the best",
             "S3, lone append of 4 KiB at maxInterval 0, p50", "S3: 750 MB/s of 1.1 GB/s (68 %); MinIO: 71 of 110 MB/s (65 %)"),
     ];
 
     public static void Add(Report report)
     {
-        foreach (var (backend, throughput, limitName, latency, published) in s_rows)
+        foreach (var (backend, throughput, latency, published) in s_rows)
         {
-            if (report.Find(throughput) is not { Reference: { } best } rate)
+            if (report.Find(throughput) is not { Reference: { } limit } rate)
             {
                 continue; // that part was not run
             }
 
-            var limit = limitName is null ? best : report.Find(limitName)?.Value ?? best;
             var lone = report.Find(latency) is { } found
                 ? string.Create(CultureInfo.InvariantCulture, $"{found.Value / 1000:0.00} ms")
                 : "not run";

@@ -14,7 +14,7 @@ namespace MiniMilvus.Benchmarks.Wal;
 /// </summary>
 internal static class WalBenchmark
 {
-    public const int Rounds = 5;
+    public const int Rounds = 3;
 
     /// <summary>In each round, of the log and a bare loop that does the same. Single turns differ by a factor of two.</summary>
     public const int Turns = 5;

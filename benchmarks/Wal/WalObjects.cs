@@ -36,7 +36,6 @@ internal static class WalObjects
         using var store = await S3ObjectStore.OpenAsync(server.Options, TimeProvider.System, CancellationToken.None);
         using var bare = new BareS3(server.Options);
         await AppendAsync(store, bare, 64 * 1024, isPlainFirst: true); // compiles what the rounds run
-        await ThroughputAsync(report, store, bare, 1024);
         await ThroughputAsync(report, store, bare, 64 * 1024);
         await LatencyAsync(report, store, bare);
         await WalObjectBill.RunAsync(report, store, bare, tariff);

@@ -58,7 +58,6 @@ internal static class WalQuorum
                 await ThroughputAsync(report, (name, stations) => Open(name, stations), bare);
             }
 
-            await WalQuorumPeers.RunAsync(report, writer, folder);
             await WalQuorumDisk.RunAsync(report, time, options => Open("kept", options: options), stores, s_options);
             await KillStoreAsync(report, writer, stores);
             await using var second = Open("second");

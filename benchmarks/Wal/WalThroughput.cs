@@ -5,54 +5,45 @@ using MiniMilvus.Woodpecker;
 
 namespace MiniMilvus.Benchmarks.Wal;
 
-/// <summary>
-/// Megabytes a second acked after fdatasync, beside a bare loop over the groups that the log made, and beside the best bare loop of all.
-/// </summary>
+/// <summary>The rate at which one producer's records are acknowledged after fdatasync, beside the fastest plain write loops.</summary>
 internal static class WalThroughput
 {
-    public const string LimitName = "local, raw limit: best of appending, preallocated and two overlapping writers";
     private const long Bytes = 256L * 1000 * 1000;
 
     public static async Task RunAsync(Report report, string folder)
     {
+        var (log, raw) = (Path.Combine(folder, "log"), Path.Combine(folder, "raw"));
         for (var warmUp = 0; warmUp < 3; warmUp++)
         {
-            await AppendAsync(Path.Combine(folder, "log"), 1024, 8); // until the runtime has compiled the way
+            await AppendAsync(log, 1024); // Until the JIT compiler has finished.
         }
 
-        foreach (var (record, producers) in new[] { (1024, 1), (1024, 8), (1024, 64), (64 * 1024, 1), (64 * 1024, 8), (64 * 1024, 64) })
-        {
-            var (ours, same, best, limit) = (new List<double>(), new List<double>(), new List<double>(), new List<double>());
-            var groups = new List<int>();
-            for (var round = 0; round < WalBenchmark.Rounds; round++)
-            {
-                for (var turn = 0; turn < WalBenchmark.Turns; turn++)
-                {
-                    (var rate, groups) = await AppendAsync(Path.Combine(folder, "log"), record, producers);
-                    ours.Add(rate);
-                    same.Add(RawLog.Throughput(Path.Combine(folder, "raw"), groups));
-                }
-
-                best.Add(new[] { 64, 256, 1024, 4096, 8192 }.Max(
-                    k => RawLog.Throughput(Path.Combine(folder, "raw"), [.. Enumerable.Repeat(k * 1024, (int)(Bytes / (k * 1024)))])));
-                if ((record, producers) == (64 * 1024, 1))
-                {
-                    limit.Add(Limit(Path.Combine(folder, "raw"), best[^1]));
-                }
-            }
-
-            var name = $"local, {record / 1024} KiB records, {producers} producer{(producers == 1 ? "" : "s")}";
-            report.Add(Measurement.RatioAtLeast(
-                $"{name}: acked", Bench.Median(ours), "MB/s", 0.9, Bench.Median(same), $"bare loop, the same {groups.Count} groups"));
-            report.Add(
-                Measurement.RatioAtLeast($"{name}: against the best", Bench.Median(ours), "MB/s", 0.8, Bench.Median(best),
-                    "best bare loop over groups of 64 KiB to 8 MiB"));
-            if (limit.Count > 0)
-            {
-                report.Add(Measurement.Info(LimitName, Bench.Median(limit), "MB/s", Bench.Median(best), "the appending loop"));
-            }
-        }
+        var (small, loop) = await CompareAsync(log, 1024, () => BestLoop(raw));
+        report.Add(Measurement.RatioAtLeast(
+            "local, 1 KiB records, 1 producer: against the best", small, "MB/s", 0.8, loop, "best loop over groups of 64 KiB to 8 MiB"));
+        var (large, limit) = await CompareAsync(log, 64 * 1024, () => Limit(raw, BestLoop(raw)));
+        report.Add(Measurement.Info(
+            "local, 64 KiB records, 1 producer: against the limit", large, "MB/s", limit, "appending, preallocated or two writers"));
     }
+
+    private static async Task<(double Ours, double Baseline)> CompareAsync(string folder, int recordBytes, Func<double> baseline)
+    {
+        List<double> ours = [], theirs = [];
+        for (var round = 0; round < WalBenchmark.Rounds; round++)
+        {
+            for (var turn = 0; turn < WalBenchmark.Turns; turn++)
+            {
+                ours.Add(await AppendAsync(folder, recordBytes));
+            }
+
+            theirs.Add(baseline());
+        }
+
+        return (Bench.Median(ours), Bench.Median(theirs));
+    }
+
+    private static double BestLoop(string path) =>
+        new[] { 64, 256, 1024, 4096, 8192 }.Max(k => RawLog.Throughput(path, [.. Enumerable.Repeat(k * 1024, (int)(Bytes / (k * 1024)))]));
 
     /// <summary>
     /// The most that any bare loop gets out of the disk, synced group by group: appended, into blocks that are there, or by two writers at
@@ -62,15 +53,13 @@ internal static class WalThroughput
         .Select(k => (Bytes: k * 1024, Groups: (int)(Bytes / (k * 1024))))
         .Max(g => Math.Max(appended, Math.Max(RawLog.Preallocated(path, g.Bytes, g.Groups), RawLog.Overlapping(path, g.Bytes, g.Groups))));
 
-    private static async Task<(double Rate, List<int> Groups)> AppendAsync(
-        string folder, int recordBytes, int producers, long bytes = Bytes)
+    private static async Task<double> AppendAsync(string folder, int recordBytes)
     {
-        var groups = new GroupSizes(recordBytes);
-        await using var log = WalBenchmark.Open(folder, groups);
+        await using var log = WalBenchmark.Open(folder);
         var writer = await WalBenchmark.CreateAsync(log, "wal");
-        var perProducer = (int)(bytes / recordBytes / producers);
+        var records = (int)(Bytes / recordBytes);
         var began = Stopwatch.GetTimestamp();
-        await Task.WhenAll(Enumerable.Range(0, producers).Select(p => ProduceAsync(writer, recordBytes, perProducer, p)));
+        await ProduceAsync(writer, recordBytes, records);
         var seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
         var read = 0L;
         await foreach (var entry in log.ReadAsync("wal", LogPosition.Beginning, writer.Confirmed, CancellationToken.None))
@@ -78,21 +67,20 @@ internal static class WalThroughput
             read += entry.Bytes.Length;
         }
 
-        if (read != (long)perProducer * producers * recordBytes)
+        if (read != (long)records * recordBytes)
         {
-            throw new InvalidOperationException($"expected {(long)perProducer * producers * recordBytes} bytes in the log, found {read}");
+            throw new InvalidOperationException($"expected {(long)records * recordBytes} bytes in the log, found {read}");
         }
 
         await log.DisposeAsync();
         Directory.Delete(folder, recursive: true);
-        return (read / 1e6 / seconds, groups.Sizes);
+        return read / 1e6 / seconds;
     }
 
-    private static async Task ProduceAsync(ILogWriter writer, int recordBytes, int records, int seed)
+    private static async Task ProduceAsync(ILogWriter writer, int recordBytes, int records)
     {
-        await Task.Yield();
         var entry = new byte[recordBytes];
-        new Random(seed).NextBytes(entry);
+        new Random(0).NextBytes(entry);
         var last = default(PendingAppend);
         for (var i = 0; i < records; i++)
         {

@@ -145,11 +145,11 @@ public sealed class SourceTests
         var native = new Regex(@"\[\s*(DllImp" + "ort|LibraryImp" + @"ort)\b");
 
         // The course must sync a directory without referencing the engine. It and the samples set a variable for ONNX Runtime.
-        // Core allocates pages and cannot reference Storage. The host looks up a connection's account. A benchmark evicts cached pages.
+        // Core allocates pages and cannot reference Storage. The host looks up a connection's account.
         Repository.None(Matches(Trees, native, path => path is not ("src/Storage/Disk/NativeMethods.cs" or "course/Real/RealFiles.cs"
             or "src/Host/Security/PeerAccount.cs" or "src/Host/Security/WindowsPeerAccount.cs" or "course/Sentences/EmbeddingModel.cs"
             or "samples/MinimalRag/Program.cs" or "samples/Rag/Embedding/ModelSession.cs" or "src/Core/Memory/NativePages.cs"
-            or "samples/WebRag/MiniLm.cs" or "benchmarks/Passages/PageCache.cs")),
+            or "samples/WebRag/MiniLm.cs")),
             "P/Invoke outside src/Storage/Disk/NativeMethods.cs:");
         Assert.Matches(native, Repository.Read("src/Storage/Disk/NativeMethods.cs"));
     }

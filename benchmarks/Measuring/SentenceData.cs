@@ -1,45 +1,33 @@
 using System.Runtime.InteropServices;
-using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Rag.Embedding;
 
-namespace MiniMilvus.Benchmarks.IndexAlone;
+namespace MiniMilvus.Benchmarks.Measuring;
 
 /// <summary>
-/// Real embeddings: 40,000 definitions of WordNet (Debian's package wordnet-base, free to use) and 1,000 others as queries, each a single
-/// sentence or phrase, embedded by the model of the RAG sample. That takes minutes once; a run that is ended goes on where it stopped.
+/// Real embeddings: 40,000 definitions of WordNet (Debian's package wordnet-base, free to use) and 1,000 others as queries, embedded by
+/// the model of the RAG sample. The first run takes minutes and caches them; an interrupted one resumes.
 /// </summary>
 internal static class SentenceData
 {
-    private const int Rows = 40_000;
+    public const int Rows = 40_000, Queries = 1_000, Dimension = MiniLmEmbeddingGenerator.Dimension;
     private const int Step = 1_000;
     private const int WordsMin = 6;
     private const string Folder = Experiments.WordNet.Folder;
 
-    /// <param name="report">Is told how far the embedding is.</param>
-    /// <param name="kind">"real", or nothing for made data.</param>
-    /// <param name="rows">Of made data.</param>
-    /// <param name="floats">Of made data.</param>
-    public static async Task<IndexData> OpenAsync(Report report, List<string> kind, int rows, int floats)
+    /// <returns>The vectors of <see cref="Sentences"/>, concatenated.</returns>
+    public static async Task<float[]> VectorsAsync(Report report)
     {
-        if (kind is not ["real"])
-        {
-            return kind is []
-                ? IndexData.Open(rows, floats)
-                : throw new ArgumentException($"--data: expected real, found {kind[0]}");
-        }
-
-        var path = Path.Combine(IndexData.Folder, "sentences.f32");
+        var path = Path.Combine(Bench.CacheFolder, "sentences.f32");
         await EmbedAsync(report, path);
-        return IndexData.Open(
-            Rows, MiniLmEmbeddingGenerator.Dimension, "real-", _ => MemoryMarshal.Cast<byte, float>(File.ReadAllBytes(path)).ToArray());
+        return MemoryMarshal.Cast<byte, float>(File.ReadAllBytes(path)).ToArray();
     }
 
     private static async Task EmbedAsync(Report report, string path)
     {
-        const int stepBytes = Step * MiniLmEmbeddingGenerator.Dimension * sizeof(float);
+        const int stepBytes = Step * Dimension * sizeof(float);
         using var file = new FileStream(path, FileMode.OpenOrCreate);
         var done = (int)(file.Length / stepBytes);
-        if (done * Step >= Rows + IndexData.Queries)
+        if (done * Step >= Rows + Queries)
         {
             return;
         }
@@ -72,9 +60,9 @@ internal static class SentenceData
         }
 
         string[] all = [.. Experiments.WordNet.Definitions().Where(text => text.Count(c => c == ' ') >= WordsMin - 1)];
-        var count = Rows + IndexData.Queries;
+        var count = Rows + Queries;
         string[] chosen = [.. Enumerable.Range(0, count).Select(i => all[(long)i * all.Length / count])];
-        var every = count / IndexData.Queries;
+        var every = count / Queries;
         return [.. chosen.Where((_, i) => i % every != 0), .. chosen.Where((_, i) => i % every == 0)];
     }
 }
