@@ -112,7 +112,7 @@ public sealed class IndexOpenerTests : IDisposable
 
         parts.Damage.Suspects[record.Id] = true; // As the shard does before it reloads.
         segment = await LoadAsync();
-        Assert.Equal((false, true), (segment.IsIndexed, parts.Damage.IsReported(path)));
+        Assert.Equal((false, true), (segment.IsIndexed, parts.Damage.IsReported(World.Collection, path)));
         segment.Release();
 
         async Task<SealedSegment> LoadAsync()

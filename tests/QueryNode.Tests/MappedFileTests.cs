@@ -301,6 +301,28 @@ public sealed class MappedFileTests
         Assert.Equal(1, world.Files.Mapped);
     }
 
+    [Fact]
+    public async Task Unusable_index_file_is_discarded_once_by_each_collection_that_shares_it()
+    {
+        await using var world = await World.ReadyAsync();
+        var flushed = await FlushedAsync(world);
+        await world.IndexAsync(flushed, "obsolete");
+        await world.Journal.WaitAsync(6045);
+        var source = flushed with { Indexes = [new(9, World.Vector, world.Coordinator.Commits.OfType<DiscardIndex>().Single().Path, 0)] };
+        var inheritance = new Inheritance(source.Channel, source.Id.Value, source.MaxTick);
+        var fork = source with { Id = new SegmentId(99), Collection = new CollectionId(98), Inherited = inheritance };
+        var parts = BareShard.PartsOf(world.Options, world);
+        var segment = await parts.LoadAsync(flushed);
+
+        foreach (var record in new[] { source, fork, source, fork })
+        {
+            await parts.Loader.LoadIndexesAsync(segment, record, world.Record, default);
+        }
+
+        segment.Release();
+        Assert.Equal([source.Id, fork.Id], world.Coordinator.Commits.OfType<DiscardIndex>().Skip(1).Select(discard => discard.Segment));
+    }
+
     private static async Task<SegmentRecord> FlushedAsync(World world)
     {
         world.Insert(10, s_keys);

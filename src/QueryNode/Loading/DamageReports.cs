@@ -10,15 +10,15 @@ namespace MiniMilvus.QueryNode.Loading;
 /// <summary>Tracks the damaged files that a node has found, and asks the data node to write them again.</summary>
 internal sealed class DamageReports(SegmentStore store, ICoordinator coordinator, ILogger logger)
 {
-    // The paths of reported index and delete files. A repaired file has a new path.
-    private readonly ConcurrentDictionary<string, bool> _reported = new(StringComparer.Ordinal);
+    // The reported index and delete files. A repaired file has a new path. A fork has its own record of a file that it shares.
+    private readonly ConcurrentDictionary<(CollectionId Collection, string Path), bool> _reported = [];
 
     /// <summary>Segments whose columns or delete files were unreadable. They are verified when their shard reloads.</summary>
     public ConcurrentDictionary<SegmentId, bool> Suspects { get; } = [];
 
     public bool IsSuspect(SegmentRecord record) => record.IsDamaged || Suspects.ContainsKey(record.Id);
 
-    public bool IsReported(string path) => _reported.ContainsKey(path);
+    public bool IsReported(CollectionId collection, string path) => _reported.ContainsKey((collection, path));
 
     public ValueTask ReportAsync(SegmentRecord record, CancellationToken ct) =>
         coordinator.CommitAsync(new ReportDamage(record.Channel, default, record.Id, record.Collection, record.ManifestPath), ct);
@@ -37,10 +37,10 @@ internal sealed class DamageReports(SegmentStore store, ICoordinator coordinator
 
     public async ValueTask ReportAsync(IEnumerable<DamagedDeletes> damaged, CancellationToken ct)
     {
-        foreach (var file in damaged.Select(d => d.Record).Where(f => !IsReported(f.Path)))
+        foreach (var file in damaged.Select(d => d.Record).Where(f => !IsReported(f.Collection, f.Path)))
         {
             await coordinator.CommitAsync(new ReportDamagedDeletes(file.Channel, default, file.Collection, file.Id, file.Path), ct);
-            _reported.TryAdd(file.Path, true);
+            _reported.TryAdd((file.Collection, file.Path), true);
         }
     }
 
@@ -66,6 +66,6 @@ internal sealed class DamageReports(SegmentStore store, ICoordinator coordinator
     private async ValueTask DiscardAsync(SegmentRecord record, SegmentIndexRecord file, CancellationToken ct)
     {
         await coordinator.CommitAsync(new DiscardIndex(record.Channel, default, record.Id, record.Collection, file.IndexId, file.Path), ct);
-        _reported.TryAdd(file.Path, true);
+        _reported.TryAdd((record.Collection, file.Path), true);
     }
 }

@@ -84,7 +84,8 @@ internal sealed class SegmentLoader(
 
         var missing =
             from file in record.Indexes
-            where segment.HasField(file.Field) && !segment.HasIndex(file.Field, file.IndexId) && !damage.IsReported(file.Path)
+            where segment.HasField(file.Field) && !segment.HasIndex(file.Field, file.IndexId)
+            where !damage.IsReported(record.Collection, file.Path)
             join index in collection.AllIndexes() on record.IndexServedBy(file) equals index.Id
             join field in collection.Schema.Fields on file.Field equals field.Id
             let format = IndexFormat.Of(field, index)

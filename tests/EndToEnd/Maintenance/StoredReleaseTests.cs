@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -10,8 +11,6 @@ namespace MiniMilvus.EndToEnd;
 /// </summary>
 public sealed class StoredReleaseTests : IDisposable
 {
-    private const string RebuildMessage = "has a format of release 0.4.0 or earlier";
-
     private static readonly string[] s_releasesWithObsoleteIndexes = ["94889d5", "299dc2ed", "81b20938", "5bf0dced"];
     private static readonly string[] s_bookVectors = ["graph", "int8", "lists"];
 
@@ -47,7 +46,7 @@ public sealed class StoredReleaseTests : IDisposable
             await ReplaceFirstBookAsync(server);
             await WaitForIndexesAsync(server);
             await AssertAllCollectionsAsync(server);
-            Assert.Equal(s_releasesWithObsoleteIndexes.Contains(release), HasRebuiltAnIndex(server));
+            Assert.Equal(s_releasesWithObsoleteIndexes.Contains(release), await HasRebuiltBooksAsync(server));
             await StopAsync(server);
         }
 
@@ -55,7 +54,7 @@ public sealed class StoredReleaseTests : IDisposable
         await using (var server = await ServerProcess.HostAsync(Data))
         {
             await AssertAllCollectionsAsync(server);
-            Assert.False(HasRebuiltAnIndex(server));
+            Assert.False(await HasRebuiltBooksAsync(server));
             await StopAsync(server);
         }
     }
@@ -100,9 +99,6 @@ public sealed class StoredReleaseTests : IDisposable
             await AssertCollectionAsync(server, collection);
         }
     }
-
-    private static bool HasRebuiltAnIndex(ServerProcess server) =>
-        server.LogLines.Any(line => line.Contains(RebuildMessage, StringComparison.Ordinal));
 
     /// <summary>The log still has all rows, so a file that is mistaken for a damaged one shows only in the server's messages.</summary>
     private static async Task StopAsync(ServerProcess server)
@@ -153,6 +149,13 @@ public sealed class StoredReleaseTests : IDisposable
     {
         await ReleaseArchives.ExtractAsync(release, _folder.Path);
         _rows = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(_folder.Path, "rows.json")))!.AsObject();
+    }
+
+    /// <summary>A fork may borrow the new index of its source in memory, and rebuild its own only at a later start.</summary>
+    private async Task<bool> HasRebuiltBooksAsync(ServerProcess server)
+    {
+        var id = (await PostAsync(server, "collections/describe", new() { ["collectionName"] = "books" }))["collectionID"];
+        return server.LogLines.Any(line => Regex.IsMatch(line, $"_{id}v0: an index .* has a format of release 0.4.0 or earlier"));
     }
 
     private async Task ReplaceFirstBookAsync(ServerProcess server)
