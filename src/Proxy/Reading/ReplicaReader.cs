@@ -98,7 +98,7 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
     private static bool Covers(IReadOnlyList<QueryTarget> targets, CollectionRecord collection) =>
         targets.Sum(t => t.Channels.Length) == collection.Channels.Length;
 
-    private async Task<T[]> ReadAsync<T>(CollectionRecord collection, IReadOnlyList<QueryTarget> targets, ReadPoint at,
+    private static async Task<T[]> ReadAsync<T>(CollectionRecord collection, IReadOnlyList<QueryTarget> targets, ReadPoint at,
         NodeRead<T> read, HashSet<IQueryNode> failed, CancellationToken ct)
     {
         if (targets.Count > 1 && !at.IsExact)
