@@ -1,6 +1,5 @@
 using MiniMilvus.Freshness;
 using MiniMilvus.Freshness.Runbooks;
-using MiniMilvus.Freshness.Soak;
 
 return await new SampleProgram(
     "Freshness",
@@ -8,9 +7,9 @@ return await new SampleProgram(
     Visibility.Summary,
     RunOptions.Text(Visibility.ProbesOption, "N", "visibility: probes for each rate and level (default 500; with --quick 60)"),
     RunOptions.Text(Saturation.RatesOption, "A,B,C", "saturation: the rates to offer, in rows/s (default: rising until saturation)"),
-    RunOptions.Text(Tenants.CountsOption, "A,B,C", "The collections of tenants (default 5,20,80) or soak (300); fewer with --quick"))
+    RunOptions.Text(Tenants.CountsOption, "A,B,C", "tenants: the numbers of collections (default 5,20,80; with --quick 4,16)"))
 {
-    Validate = (Action<RunSettings>)Saturation.Validate + SoakExperiment.Validate + Workload.Validate,
+    Validate = (Action<RunSettings>)Saturation.Validate + Tenants.Validate + Workload.Validate,
     IsFlushBudgetSpent = true,
     Commands = options => [new RunbookCommand(options)],
 }.RunAsync(args);

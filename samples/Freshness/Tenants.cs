@@ -21,6 +21,9 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
         ("cost_per_month", "the requests of the load for 30 days, and those of the flushes that it would cause"),
     ];
 
+    public static void Validate(RunSettings run) =>
+        RunOptions.Require(run.Options.GetValueOrDefault(CountsOption)?.Min() is null or > 0, $"{CountsOption}: expected numbers above 0");
+
     public override IEnumerable<string> Select(IReadOnlyList<string> backends) =>
         backends.Where(b => b == Backends.Local || Backends.IsBucket(b));
 
@@ -34,7 +37,7 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
     }
 
     /// <summary>A random tenant, in proportion to its share.</summary>
-    public static int Choose(double[] shares, Random random)
+    private static int Choose(double[] shares, Random random)
     {
         var (left, tenant) = (random.NextDouble(), 0);
         while (tenant < shares.Length - 1 && (left -= shares[tenant]) > 0)

@@ -1,6 +1,5 @@
 using MiniMilvus.Client;
 using MiniMilvus.Freshness;
-using MiniMilvus.Freshness.Soak;
 using MiniMilvus.Host;
 using MiniMilvus.Recovery;
 
@@ -89,26 +88,22 @@ public sealed class BrokenServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Soak_and_takeover_require_their_hits()
+    public async Task Takeover_requires_its_hits()
     {
         await using var host = await MiniMilvusServer.StartAsync(TestHost.In(_folder.Path), default);
         await using var server = new Server(host.GrpcAddress);
         var passages = await Passages.CreateAsync(server, NewTrial(), default);
         var stored = server.Writer.GetCollection(Assert.Single(await server.Writer.ListCollectionsAsync()).Name);
-        var documents = new DocumentCollection(NewTrial(), server, documents: 20, seed: 1);
-        await documents.CreateAsync(default);
         await passages.ReplaceAsync(2, default);
         await ReadAsync();
         Assert.Empty(Violations);
 
-        await documents.Writer.DeleteAsync("metadata['document'] == 3");
         await stored.DeleteAsync("version == 2");
         await ReadAsync();
 
-        Assert.All(["returned 8 hits", "text of document 3", "Strong lookup", "current rows"], text => Assert.Contains(text, Violations));
+        Assert.All(["Strong lookup", "current rows"], text => Assert.Contains(text, Violations));
 
-        Task ReadAsync() => Task.WhenAll(documents.SearchTeamAsync(3, default), documents.SearchHybridAsync(3, default),
-            passages.ReadAsync(2, default), passages.VerifyAsync(default));
+        Task ReadAsync() => Task.WhenAll(passages.ReadAsync(2, default), passages.VerifyAsync(default));
     }
 
     [Theory]

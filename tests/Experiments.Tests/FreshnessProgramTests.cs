@@ -46,21 +46,6 @@ public sealed class FreshnessProgramTests : IDisposable
         Assert.Equal(["1 log", "4 logs"], bills.Select(s => s[4]).Order(StringComparer.Ordinal));
     }
 
-    [Fact]
-    public async Task Soak_checks_every_collection_after_the_kill()
-    {
-        var (code, errors) = await RunAsync("--quick", "--soak", "--seconds", "6", "--collections", "3", "--backends", "bucket");
-
-        Assert.True(code == 0, errors);
-        var samples = (await File.ReadAllLinesAsync(Path.Combine(Folder, "samples.csv"))).Select(line => line.Split(','))
-            .ToLookup(s => s[6]);
-        Assert.InRange(samples["audited_rows"].Count(), 4, 6);
-        Assert.True(samples["audited_rows"].Max(s => double.Parse(s[7])) > 200);
-        Assert.Equal(4, samples["latency_ms"].DistinctBy(s => s[4]).Count());
-        Assert.All(samples["objects"], s => Assert.True(double.Parse(s[7]) > 0));
-        Assert.Contains("Stored data", await File.ReadAllTextAsync(Path.Combine(Folder, "soak.svg")));
-    }
-
     [ConditionalFact<PidNamespace>]
     public async Task Builds_are_measured_side_by_side_and_named_in_the_report()
     {

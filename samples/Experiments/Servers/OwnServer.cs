@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.IO.Enumeration;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Engine.Deployment;
 using MiniMilvus.Host;
@@ -160,22 +159,6 @@ internal sealed class OwnServer : Server
     /// <summary>The requests of this process to its object store, for keys that start with a prefix such as <c>logs/</c>.</summary>
     public Task<ObjectRequestTotals> ObjectRequestsAsync(string prefix, CancellationToken ct) =>
         Process.AskAsync<ObjectRequestTotals>(new ServerCommand.CountRequests(prefix), ct);
-
-    /// <summary>The size of each object in the bucket, or of each file in the data folder if there is no bucket.</summary>
-    public async Task<List<long>> ObjectSizesAsync(CancellationToken ct)
-    {
-        if (!HasRealBucket)
-        {
-            var folder = _bucket is null ? Folder : Path.Combine(Folder, BucketFolder);
-            return [.. new FileSystemEnumerable<long>(folder, (ref entry) => entry.Length, new() { RecurseSubdirectories = true })
-            {
-                ShouldIncludePredicate = (ref entry) => !entry.IsDirectory,
-            }];
-        }
-
-        using var bucket = await S3ObjectStore.OpenAsync(StoreClients.S3Of(Options.Minio), TimeProvider.System, ct);
-        return await bucket.ListAsync("", ct).Select(found => found.Bytes).ToListAsync(ct);
-    }
 
     public override async ValueTask DisposeAsync()
     {
