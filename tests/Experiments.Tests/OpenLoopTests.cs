@@ -56,6 +56,21 @@ public sealed class OpenLoopTests
     }
 
     [Fact]
+    public async Task Server_that_answers_everything_late_in_one_burst_is_saturated()
+    {
+        var load = await RunAsync(new(100, 0, Seconds: 2), _ => RespondAtAsync(8));
+        Assert.Equal(25, load.AchievedPerSecond, tolerance: 0.1);
+        Assert.True(load.IsSaturated);
+    }
+
+    [Fact]
+    public async Task Backlog_of_the_lead_in_does_not_lower_the_measured_capacity()
+    {
+        var load = await RunAsync(new(500, 1, Seconds: 1), _ => RespondAtAsync(_busyUntil = Math.Max(_busyUntil, _clock.Now) + 0.005));
+        Assert.Equal(200, load.AchievedPerSecond, tolerance: 1);
+    }
+
+    [Fact]
     public async Task Absurd_rate_ends_soon_and_still_measures_the_capacity()
     {
         var load = await RunAsync(new(1e9, 1, Seconds: 1), _ => RespondAtAsync(_busyUntil = Math.Max(_busyUntil, _clock.Now) + 0.001));

@@ -25,10 +25,26 @@ internal sealed record LoadResult(Schedule Schedule, double Start, IReadOnlyList
     /// <summary>The requests that the generator sent more than <see cref="OpenLoop.LateSeconds"/> late through its own fault.</summary>
     public int Late { get; init; }
 
-    /// <summary>Successes per second, over the measured period or the time from the first to the last response if that is longer.</summary>
-    public double AchievedPerSecond => Responses.Count == 0
-        ? 0
-        : Responses.Count(r => r.IsSuccess) / Math.Max(Schedule.Seconds, Responses.Max(r => r.End) - Responses.Min(r => r.End));
+    /// <summary>The requests of the lead-in that succeeded after <see cref="Start"/>.</summary>
+    public int CarriedOver { get; init; }
+
+    /// <summary>
+    /// Successes per second from <see cref="Start"/> until the period has ended and the last response has arrived. A backlog of the
+    /// lead-in that drains in that time counts too, but cannot raise the result above the offered rate.
+    /// </summary>
+    public double AchievedPerSecond
+    {
+        get
+        {
+            if (Responses.Count == 0)
+            {
+                return 0;
+            }
+
+            var seconds = Math.Max(Schedule.Seconds, Responses.Max(r => r.End) - Start);
+            return Math.Min(Schedule.PerSecond, (CarriedOver + Responses.Count(r => r.IsSuccess)) / seconds);
+        }
+    }
 
     /// <summary>The margin allows for a bucket, which acknowledges in bursts.</summary>
     public bool IsSaturated => AchievedPerSecond < 0.8 * Schedule.PerSecond;
@@ -60,7 +76,9 @@ internal sealed class OpenLoop(Clock clock, int seed)
         var warmUps = (long)Math.Round(schedule.PerSecond * schedule.WarmUpSeconds);
         var total = warmUps + (long)Math.Round(schedule.PerSecond * schedule.Seconds);
         var begin = clock.Now;
-        var end = begin + schedule.WarmUpSeconds + schedule.Seconds;
+        var start = begin + schedule.WarmUpSeconds;
+        var end = start + schedule.Seconds;
+        var carriedOver = 0;
         var (inFlight, hasFailed, late, blockedUntil) = (0, false, 0, begin);
         await clock.RunAsync(async () =>
         {
@@ -82,7 +100,7 @@ internal sealed class OpenLoop(Clock clock, int seed)
                     ct.ThrowIfCancellationRequested();
 
                     // Far beyond the capacity, the warm-up's requests alone would fill the whole run.
-                    var isWarmUp = i < warmUps && !IsOverrun(i, warmUps, begin + schedule.WarmUpSeconds);
+                    var isWarmUp = i < warmUps && !IsOverrun(i, warmUps, start);
                     pending.Add(SendAsync(new(i, Math.Min(clock.Now, due + TimerError), isWarmUp)));
                 }
             }
@@ -92,7 +110,7 @@ internal sealed class OpenLoop(Clock clock, int seed)
             }
         });
         var measured = schedule.End is null ? schedule : schedule with { Seconds = responses.Count / schedule.PerSecond };
-        return new(measured, end - schedule.Seconds, [.. responses.OrderBy(r => r.Start)]) { Late = late };
+        return new(measured, start, [.. responses.OrderBy(r => r.Start)]) { Late = late, CarriedOver = carriedOver };
 
         bool HasEnded(long sent) =>
             schedule.End is { IsCompleted: true } at && (!at.IsCompletedSuccessfully || begin + (sent / schedule.PerSecond) > at.Result);
@@ -108,6 +126,10 @@ internal sealed class OpenLoop(Clock clock, int seed)
                 if (!request.IsWarmUp)
                 {
                     responses.Enqueue(new(request.Start, clock.Now, isSuccess));
+                }
+                else if (isSuccess && clock.Now > start)
+                {
+                    Interlocked.Increment(ref carriedOver);
                 }
             }
             catch
