@@ -78,7 +78,7 @@ public sealed class RecoveryPowerCutTests
         var (run, log) = (new RunSettings { Backends = [Backends.Local] }, new RunLog());
         var status = await new Runner(run, [experiment], "unused", log).RunAsync((_, _) => { }, default);
         var record = log.Complete(new("Recovery", "", default, ThisMachine.Describe(), run));
-        Assert.True(status == RunStatus.Complete, string.Join('\n', record.Notes));
+        Assert.True(status == RunStatus.Complete, string.Join('\n', record.Failures));
         return (log.Samples, record);
     }
 }

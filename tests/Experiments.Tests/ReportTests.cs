@@ -23,6 +23,14 @@ public sealed class ReportTests : ReportFixture
     }
 
     [Fact]
+    public void Reason_of_a_failure_comes_before_the_title_and_the_notes()
+    {
+        var page = PageOf(Write(Noise(1), Record with { Status = RunStatus.Failed, Failures = ["disk full"], Notes = ["A note"] }));
+
+        Assert.Matches("(?s)This run failed.*disk full.*<h1>.*A note", page);
+    }
+
+    [Fact]
     public void Text_is_escaped_in_the_page_and_in_the_plot()
     {
         const string Text = "<script>&\"\u0001";
@@ -87,7 +95,7 @@ public sealed class ReportTests : ReportFixture
             throw new InvalidOperationException("the bug");
         });
 
-        Assert.Contains("latency could not be plotted: the bug", PageOf(Write(Noise(1), Record, broken)));
+        Assert.Matches("(?s)latency could not be plotted: the bug.*<h1>", PageOf(Write(Noise(1), Record, broken)));
         Assert.Equal(165, saved);
     }
 

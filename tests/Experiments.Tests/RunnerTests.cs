@@ -51,6 +51,8 @@ public sealed class RunnerTests : IDisposable
         var runner = new Runner(new() { Repeats = 5, Backends = [Backends.Local] }, [experiment], _folder, log);
         Assert.Equal(expected, (await runner.RunAsync((_, _) => { }, stop.Token)).ToString());
         Assert.Equal(isCancelled ? [1, 2] : [1, 2, 4, 5], log.Samples.Select(s => s.Repeat));
+        var record = log.Complete(new("Test", "", default, ThisMachine.Describe(), new()));
+        Assert.Equal(isCancelled ? [] : ["scripted, local, repeat 3: the connection broke"], record.Failures);
     }
 
     [Theory]

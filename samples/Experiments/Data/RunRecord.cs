@@ -12,7 +12,10 @@ internal sealed record RunRecord(string Program, string Commit, DateTimeOffset S
     /// <summary>Lost, duplicated or changed rows and broken consistency guarantees. The report begins with them.</summary>
     public IReadOnlyList<string> Violations { get; init; } = [];
 
-    /// <summary>What limits the results: skipped experiments, unreachable rates, the errors of failed trials.</summary>
+    /// <summary>The error of each failed trial. The report shows them before any result.</summary>
+    public IReadOnlyList<string> Failures { get; init; } = [];
+
+    /// <summary>What limits the results, such as skipped experiments and unreachable rates.</summary>
     public IReadOnlyList<string> Notes { get; init; } = [];
 
     /// <summary>For each experiment, the setups on which a warm-up reached its time limit.</summary>

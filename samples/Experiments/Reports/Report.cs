@@ -50,11 +50,12 @@ internal static class Report
         [
             Html.Violations(record.Violations),
             Banner(record, "This run"),
+            .. plots.Where(plot => plot.Figure.Name == ErrorName).Select(plot => plot.Html),
             Html.Element("h1", title),
             Html.Element("p", Summary(record, samples), "soft"),
             Html.List(record.Notes),
             samples.Count == 0 ? Html.Element("p", "No trial finished, so there is nothing to plot.") : "",
-            .. plots.Select(plot => plot.Html),
+            .. plots.Where(plot => plot.Figure.Name != ErrorName).Select(plot => plot.Html),
             Html.Element("h2", "Method"),
             .. Method.Select(text => Html.Element("p", text)),
             Html.Element("h2", "Columns of samples.csv"),
@@ -101,8 +102,18 @@ internal static class Report
         return plots;
     }
 
-    public static string Banner(RunRecord record, string subject) => record.Status == RunStatus.Complete ? "" : Html.Element(
-        "p", $"{subject} {(record.Status == RunStatus.Failed ? "failed" : "was interrupted")}. Only finished trials are shown.", "banner");
+    /// <summary>Says that a run is incomplete, and why each of its failed trials failed.</summary>
+    public static string Banner(RunRecord record, string subject)
+    {
+        if (record.Status == RunStatus.Complete)
+        {
+            return "";
+        }
+
+        var outcome = record.Status == RunStatus.Failed ? "failed" : "was interrupted";
+        var text = Html.Element("p", $"{subject} {outcome}. Only finished trials are shown.");
+        return $"<div class=\"banner\">{text}{Html.List(record.Failures)}</div>\n";
+    }
 
     /// <summary>What describes a run, apart from the server's settings.</summary>
     public static OrderedDictionary<string, string> Properties(RunRecord record)

@@ -6,6 +6,7 @@ internal sealed class RunLog
     private const int ViolationsMax = 100;
     private readonly Lock _lock = new();
     private readonly List<string> _violations = [];
+    private readonly List<string> _failures = [];
     private readonly OrderedDictionary<string, string> _notes = [];
     private readonly Dictionary<string, SortedSet<string>> _changed = [];
     private readonly HashSet<(string Experiment, string Setup)> _unstable = [];
@@ -22,6 +23,14 @@ internal sealed class RunLog
             {
                 _violations.Add(text);
             }
+        }
+    }
+
+    public void Failure(string text)
+    {
+        lock (_lock)
+        {
+            _failures.Add(text);
         }
     }
 
@@ -59,6 +68,7 @@ internal sealed class RunLog
             return record with
             {
                 Violations = [.. _violations],
+                Failures = [.. _failures],
                 Targets = Targets,
                 Notes = [.. _notes.Select(note => $"{note.Key}: {note.Value}")],
                 UnstableSetups = _unstable.GroupBy(u => u.Experiment, u => u.Setup).ToDictionary(g => g.Key, g => g.ToArray()),

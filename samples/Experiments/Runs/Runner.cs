@@ -103,7 +103,7 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
                 catch (Exception e)
                 {
                     status = RunStatus.Failed;
-                    log.Note($"failed in {name}{stage}", Describe(e));
+                    log.Failure($"{name}{stage}: {Describe(e)}");
                     await File.AppendAllTextAsync(
                         Path.Combine(folder, "error.txt"), $"{name}: {e}\n{servers.Log}\n", CancellationToken.None);
                 }

@@ -35,7 +35,12 @@ internal static class Terminal
             Console.Error.WriteLine($"VIOLATION: {violation}");
         }
 
-        foreach (var figure in figures)
+        foreach (var failure in record.Failures)
+        {
+            Console.Error.WriteLine($"FAILED: {failure}");
+        }
+
+        foreach (var figure in figures.OrderBy(figure => figure.Name != Report.ErrorName))
         {
             if (Console.IsOutputRedirected)
             {
