@@ -102,11 +102,12 @@ internal sealed class Failover() : Experiment("cluster", order: 5)
         var (control, faults) = (setup.Of("gap_ms", NoFault), Faults(setup.Of("gap_ms")).FindAll(fault => fault.Key != NoFault));
         var kinds = faults.SelectMany(fault => fault).GroupBy(gap => gap.Series.Split(':')[0])
             .Select(kind => $"{Range([.. kind])} for {kind.Key}");
-        var longer = Difference.Between(faults.Select(fault => (fault.ToList(), control))).Where(d => d.IsMeasurable && d.A > d.B)
+        var tests = Difference.Between(faults.Select(fault => (fault.ToList(), control)));
+        var longer = tests.Where(d => d.IsMeasurable && d.A > d.B)
             .Select(d => d.Cell.Series.Replace(":", " of", StringComparison.Ordinal)).ToList();
         return $"{setup.Key.Label}: over all victims and repeats, the gap is {Range(control)} with no fault, {string.Join(", ", kinds)}. "
             + (longer.Count > 0 ? $"Measurably longer than with no fault: {string.Join(", ", longer)}."
-                : $"{Findings.NoDifference}{(control.Count == 1 ? " with one repeat" : "")}.");
+                : $"{Findings.Unconfirmed(tests)}.");
 
         static string Range(List<Sample> gaps) =>
             string.Join(" to ", new[] { gaps.Min(s => s.Value), gaps.Max(s => s.Value) }.Select(Statistics.Format).Distinct()) + " ms";

@@ -148,6 +148,7 @@ internal sealed class Replay() : Experiment(Key, order: 2)
         var fits = samples.BySetup().ConvertAll(setup => (setup.Key.Label, Bytes: Statistics.Fit(Restarts(setup))));
         var findings = fits.Select(f => f.Bytes is not { } fit
             ? $"{f.Label}: too few restarts to fit a line."
+            : !fit.Slope.HasInterval ? $"{f.Label}: {fit.Slope} ms per MB, from too few restarts for an interval."
             : fit.Slope.Low > 0 ? $"{f.Label}: {fit.Slope} ms per MB, R² = {fit.RSquared:F2}."
             : $"{f.Label}: the growth does not exceed the noise; it is at most {Statistics.Format(fit.Slope.High)} ms per MB.");
         return new(

@@ -18,7 +18,7 @@ public sealed class FindingsTests
         var ranked = 0;
         for (var run = 0; run < 200; run++)
         {
-            ranked += (await MeasureAsync(repeats, 5, 5)).Ranking().Contains(Findings.NoDifference, StringComparison.Ordinal) ? 0 : 1;
+            ranked += (await MeasureAsync(repeats, 5, 5)).Ranking().Contains("From lowest to highest", StringComparison.Ordinal) ? 1 : 0;
         }
 
         Assert.InRange(ranked, 0, rankedMax);
@@ -26,9 +26,21 @@ public sealed class FindingsTests
 
     [Theory]
     [InlineData(5, " From lowest to highest: bucket (simulated) and quorum (no measurable order); local.")]
-    [InlineData(1, " No difference was measurable with one repeat.")]
+    [InlineData(1, " The repeats are too few to confirm a difference.")]
     public async Task Slower_system_is_ranked_only_with_repeats(int repeats, string expected) =>
         Assert.Equal(expected, (await MeasureAsync(repeats, 15, 5, 5)).Ranking());
+
+    [Theory]
+    [InlineData(new[] { 3.0 }, new[] { 150.0 }, Findings.TooFewRepeats, "too few repeats")]
+    [InlineData(new[] { 2.9, 3.1 }, new[] { 100.0, 200 }, Findings.TooFewRepeats, "too few repeats")]
+    [InlineData(new[] { 2.9, 3.1 }, new[] { 3.0, 3.2 }, Findings.NoDifference, "no measurable difference")]
+    public void No_difference_is_stated_only_for_ranges_that_overlap(double[] a, double[] b, string ranking, string change)
+    {
+        Assert.Equal($" {ranking}.", Findings.Ranking([("a", Repeats(a)), ("b", Repeats(b))]));
+        Assert.Contains(change, Findings.Change(Repeats(a), Repeats(b), Statistics.Mean, "ms"));
+
+        static List<Sample> Repeats(double[] values) => [.. values.Select((v, i) => new Sample("", new("local"), i + 1, "", 0, "ms", v))];
+    }
 
     [Theory]
     [InlineData(5, "the longest step is \"local\"")]
@@ -45,7 +57,7 @@ public sealed class FindingsTests
     [InlineData(new[] { 15_800 }, "between 6,000 and 24,000 rows/s (one repeat).", Findings.NoDifference)]
     [InlineData(new[] { 23_000, 23_000 }, "between 6,000 and 24,000 rows/s.", Findings.NoDifference)]
     [InlineData(new[] { 23_000, 25_000 }, "between 6,000 and 96,000 rows/s.", Findings.NoDifference)]
-    [InlineData(new[] { 100 }, "at or below 6,000 rows/s (one repeat).", Findings.NoDifference)]
+    [InlineData(new[] { 100 }, "at or below 6,000 rows/s (one repeat).", Findings.TooFewRepeats)]
     [InlineData(new[] { 500_000, 500_000 }, "above 384,000 rows/s.", "lowest to highest: quorum; local.")]
     public void Saturation_is_a_range_of_offered_loads(int[] capacities, string range, string comparison)
     {

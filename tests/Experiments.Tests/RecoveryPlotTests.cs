@@ -56,9 +56,9 @@ public sealed class RecoveryPlotTests
 
     [Fact]
     public void The_checkpoint_finding_compares_the_longest_interval_with_the_shortest() => Assert.Equal(
-        "local: as the interval shrinks from 9,000 to 1,000 rows, the replayed log falls from 9 [9, 9] MB to 1 [1, 1] MB. Recovery time "
-        + "shows no measurable difference, at 240 [0, 875] ms and 160 [0, 795] ms. The amount written rises from 1 [1, 1] MB to "
-        + "9 [9, 9] MB.",
+        "local: as the interval shrinks from 9,000 to 1,000 rows, the replayed log falls from 9 (9–9) MB to 1 (1–1) MB. Recovery time "
+        + "shows no measurable difference, at 240 (190–290) ms and 160 (110–210) ms. The amount written rises from 1 (1–1) MB to "
+        + "9 (9–9) MB.",
         new Checkpoints().Plot(CheckpointSamples(s_local)
             .ConvertAll(s => s.Metric == "recovery_ms" ? s with { Value = s.Value + (100 * s.Repeat) } : s)).Single().Finding);
 

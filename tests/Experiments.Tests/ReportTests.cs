@@ -30,6 +30,17 @@ public sealed class ReportTests : ReportFixture
         Assert.Matches("(?s)This run failed.*disk full.*<h1>.*A note", page);
     }
 
+    [Theory]
+    [InlineData(4, true, "Error bars are the range of the repeats.")]
+    [InlineData(5, false, "Error bars are 95 % confidence intervals.")]
+    public void Plot_says_whether_its_repeats_are_too_few_for_an_interval(int repeats, bool areTooFew, string errorBars)
+    {
+        var page = PageOf(Write(Noise(1, repeats: repeats)));
+
+        Assert.Equal(areTooFew, page.Contains("Too few repeats for a confidence interval", StringComparison.Ordinal));
+        Assert.Contains(errorBars, page);
+    }
+
     [Fact]
     public void Text_is_escaped_in_the_page_and_in_the_plot()
     {

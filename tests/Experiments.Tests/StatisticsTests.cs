@@ -22,7 +22,25 @@ public sealed class StatisticsTests
 
     [Fact]
     public void Tail_has_the_range_of_its_repeats() => Assert.Equal(
-        new Estimate(980, 495, 990), Enumerable.Range(1, 500).SelectMany(i => new[] { SampleOf(1, i), SampleOf(2, 2 * i) }).Percentile(99));
+        new Estimate(980, 495, 990) { IsRange = true },
+        Enumerable.Range(1, 500).SelectMany(i => new[] { SampleOf(1, i), SampleOf(2, 2 * i) }).Percentile(99));
+
+    [Fact]
+    public void Too_few_repeats_have_their_range_instead_of_an_interval()
+    {
+        List<Sample> samples = [.. Enumerable.Repeat(SampleOf(1, 3), 11), .. Enumerable.Repeat(SampleOf(2, 150), 10)];
+
+        Assert.Equal("3 (3–150) ms", samples.Median().Format("ms"));
+        Assert.Equal("73 (3–150) ms", samples.Mean().Format("ms"));
+        Assert.False(Statistics.Fit([(1, 5.1), (2, 6.9), (3, 8.9)])!.Value.Slope.HasInterval);
+    }
+
+    [Theory]
+    [InlineData(new[] { 0.2624 }, "0.26")]
+    [InlineData(new[] { 15_473, 2.71, 287 }, "290 (2.7–15,000)")]
+    [InlineData(new[] { 1, double.NaN }, "–")]
+    public void Summary_has_two_digits_of_the_median_repeat_and_of_the_range(double[] repeats, string expected) =>
+        Assert.Equal(expected, repeats.Select((value, i) => SampleOf(i + 1, value)).OverRepeats(Statistics.Mean).Rounded());
 
     [Fact]
     public void Single_repeat_has_no_interval() =>
@@ -44,9 +62,9 @@ public sealed class StatisticsTests
     [Fact]
     public void Fit_finds_the_slope_of_a_line()
     {
-        var fit = Statistics.Fit([(1, 5.1), (2, 6.9), (3, 8.9), (4, 11.1)])!.Value;
-        Assert.Equal((2, 3, 0.998), (Math.Round(fit.Slope.Value, 6), Math.Round(fit.Intercept, 6), Math.Round(fit.RSquared, 3)));
-        Assert.Equal(2.272, fit.Slope.High, 3);
+        var fit = Statistics.Fit([(1, 5.1), (2, 6.9), (3, 9), (4, 10.9), (5, 13.1)])!.Value;
+        Assert.Equal((2, 3, 0.999), (Math.Round(fit.Slope.Value, 6), Math.Round(fit.Intercept, 6), Math.Round(fit.RSquared, 3)));
+        Assert.Equal(2.116, fit.Slope.High, 3);
     }
 
     private static Sample SampleOf(int repeat, double value) => new("test", new(Backends.Local), repeat, "", 0, "value_ms", value);

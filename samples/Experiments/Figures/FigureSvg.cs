@@ -23,10 +23,13 @@ internal static class FigureSvg
         y = figure.Subtitles.Aggregate(y, (top, text) => Paragraph(canvas, top, text, Palette.Ink, SvgCanvas.FontSize) + 3);
         y = Legend(canvas, y, marks, palette) + 8;
         y = Grid(canvas, y, plots, columns);
+        var intervals = plots.SelectMany(plot => plot.Intervals)
+            .Select(estimate => estimate.IsRange ? "the range of the repeats" : "95 % confidence intervals").ToList();
         string[] own =
         [
-            !plots.Exists(p => p.HasIntervals) ? ""
-                : "Error bars are 95 % confidence intervals, or for p99 the range of the repeats. An end without a cap is beyond the axis.",
+            intervals.Count == 0 ? ""
+                : $"Error bars are {string.Join(" or ", intervals.Distinct().Order(StringComparer.Ordinal))}. "
+                    + "An end without a cap is beyond the axis.",
             plots.Exists(p => p.OmitsValues) ? "Values of zero or less cannot be shown on a logarithmic axis and are omitted." : "",
         ];
         y = footnotes.Concat(own).Where(note => note.Length > 0).Aggregate(y, (top, note) =>

@@ -55,12 +55,12 @@ internal sealed class PanelPlot
 
     public double RightMargin => ValueLabels.Select(label => SvgCanvas.Width(label.Text, 11) + 22).Append(24).Max();
 
-    public bool HasIntervals => _points.Exists(p => p.Y.HasInterval) || _bars.Exists(b => b.End.HasInterval);
+    public IEnumerable<Estimate> Intervals => _points.Select(p => p.Y).Concat(_bars.Select(b => b.End)).Where(e => e.HasInterval);
 
     public bool OmitsValues => _points.Exists(p => (_panel.X.IsLog && p.X <= 0) || (_panel.Y.IsLog && p.Y.Value <= 0));
 
     private IEnumerable<(double Center, string Text)> ValueLabels =>
-        _panel.IsStacked ? [] : _bars.Select(bar => (bar.Center, Statistics.Format(bar.End.Value)));
+        _panel.IsStacked ? [] : _bars.Select(bar => (bar.Center, Statistics.Rounded(bar.End.Value)));
 
     public void Draw(SvgCanvas canvas, OxyRect area)
     {

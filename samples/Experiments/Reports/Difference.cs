@@ -27,6 +27,12 @@ internal sealed record Difference(Cell Cell, double A, double B, int RepeatsA, i
 
     public bool IsMeasurable => Verdict is Verdict.ExceedsNoise or Verdict.ConstantButDifferent;
 
+    /// <summary>Whether every repeat of one side is below every repeat of the other.</summary>
+    public bool AreRangesApart { get; init; }
+
+    /// <summary>Whether the repeats are too few to confirm a difference or to rule it out.</summary>
+    public bool NeedsMoreRepeats => Verdict == Verdict.CannotTell || (AreRangesApart && !IsMeasurable);
+
     /// <returns>The cells that both runs have, and the numbers of cells that only one has.</returns>
     public static (List<Difference> Common, int OnlyA, int OnlyB) Between(
         IReadOnlyList<Sample> a, IReadOnlyList<Sample> b, IReadOnlyList<Experiment> experiments)
@@ -69,7 +75,10 @@ internal sealed record Difference(Cell Cell, double A, double B, int RepeatsA, i
     {
         var isBinary = samplesA.Concat(samplesB).All(s => s.Value is 0 or 1);
         var (a, b) = (PerRepeat(samplesA), PerRepeat(samplesB));
-        var result = new Difference(cell, a.Average(), b.Average(), a.Count, b.Count, double.NaN, Verdict.CannotTell);
+        var result = new Difference(cell, a.Average(), b.Average(), a.Count, b.Count, double.NaN, Verdict.CannotTell)
+        {
+            AreRangesApart = a.Max() < b.Min() || b.Max() < a.Min(),
+        };
         if (a.Count < 2 || b.Count < 2)
         {
             return result;

@@ -21,9 +21,10 @@ internal static class Report
             + "medians of its four quarters; another repeat may fall outside that range.",
         "Each repeat visits the setups in a new random order, so a machine that slows down widens the intervals instead of biasing "
             + "one setup.",
-        "Error bars and numbers in brackets are 95 % confidence intervals. Unless a caption says otherwise, they come from the variation "
-            + "between repeats (a jackknife that leaves out one repeat at a time), so a single repeat has none. A percentile is shown only "
-            + "with at least five samples on either side: 10 samples for the median, 500 for p99. A p99 has the range of its repeats.",
+        "Numbers in brackets are 95 % confidence intervals. Unless a caption says otherwise, they come from the variation between repeats "
+            + $"(a jackknife that leaves out one repeat at a time), and need {Statistics.IntervalRepeatsMin} repeats. Numbers in "
+            + "parentheses are the range of the repeats; a p99 always has that. A percentile is shown only with at least five samples on "
+            + "either side: 10 samples for the median, 500 for p99.",
     ];
 
     private static readonly string[][] Columns =
@@ -160,6 +161,11 @@ internal static class Report
         ])).Distinct())
         {
             yield return $"{conditions}.";
+        }
+
+        if (repeats < Statistics.IntervalRepeatsMin)
+        {
+            yield return $"Too few repeats for a confidence interval, which needs {Statistics.IntervalRepeatsMin}.";
         }
 
         var measured = samples.Select(s => s.Setup.Backend).ToHashSet();

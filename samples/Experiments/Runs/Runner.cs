@@ -78,6 +78,13 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
             log.Note(fewer.Name, $"takes part in {fewer.Repeats(run)} of the {run.Repeats} repeats");
         }
 
+        var coarse = experiments.Where(e => e.BackendsOf(run).Any() && e.Repeats(run) < Statistics.IntervalRepeatsMin).ToList();
+        if (coarse.Count > 0)
+        {
+            log.Note("too few repeats for a confidence interval", $"{string.Join(", ", coarse.Select(e => e.Name))}; an interval needs "
+                + $"{Statistics.IntervalRepeatsMin}, and parentheses give the range of the repeats instead");
+        }
+
         var blocks = Plan();
         var (done, total, status) = (0, blocks.Sum(b => b.Experiments.Count), RunStatus.Complete);
         foreach (var block in blocks)
