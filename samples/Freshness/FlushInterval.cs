@@ -25,11 +25,12 @@ internal sealed class FlushInterval() : Experiment("flush-interval", order: 4)
 
     public override bool UsesInstruments(RunSettings run) => true;
 
-    public override IEnumerable<string> FixedSettings => [Setting];
+    public override IEnumerable<string> VariedSettings => [Setting];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
-        foreach (var interval in trial.Shuffled<int>(trial.Run.IsQuick ? [0, 50, 200] : [0, 25, 50, 100, 200]))
+        double[] usual = trial.Run.IsQuick ? [0, 50, 200] : [0, 25, 50, 100, 200];
+        foreach (var interval in trial.Values(Setting, o => o.Woodpecker.SyncIntervalMax.TotalMilliseconds, usual))
         {
             await using var server = await trial.StartServerAsync(
                 new Dictionary<string, string> { [Setting] = $"{TimeSpan.FromMilliseconds(interval):c}" }, ct);

@@ -26,8 +26,6 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
 
     public override bool UsesInstruments(RunSettings run) => true;
 
-    public override IEnumerable<string> FixedSettings => ["Proxy:GracefulTime"];
-
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         await using var server = await trial.StartServerAsync(
@@ -58,7 +56,7 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
                 return true;
             }
 
-            // The collection has one shard, so a read sees a prefix of the inserts, and its count says which is the first that it misses.
+            // A read sees a prefix of the inserts in timestamp order, so its count says which is the first that it misses.
             async Task<bool> ReadAsync(Request request)
             {
                 var level = Workload.Levels[request.Index % Workload.Levels.Length];
@@ -97,7 +95,8 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
             "stale-reads",
             "Stale reads while the query node lags",
             $"The query node receives the log late while {WritesPerSecond} rows/s are inserted. A read is stale if it misses a row "
-            + $"acknowledged before it was sent. Staleness is the age of the oldest such row; Bounded is set to allow {GracefulMs} ms. "
+            + "acknowledged before it was sent. Staleness is the age of the oldest such row; Bounded allows Proxy:GracefulTime, "
+            + $"here {GracefulMs} ms unless the run sets it. "
             + "Session reads on the writer's connection, so it waits for the same rows as Strong. "
             + $"Measured on {string.Join("; ", setups.Select(setup => setup.Key.Label))}.",
             string.Join(" ", setups.Select(AtLongestLag)),

@@ -1,3 +1,4 @@
+using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
 
 namespace MiniMilvus.Freshness;
@@ -34,9 +35,8 @@ internal sealed class Stations() : Experiment("stations", order: 2)
         await trial.VerifyAsync(collection, ct);
         var events = (await server.TraceAsync([], ct)).ToLookup(e => e.Station);
 
-        // All inserts go to one shard, so the nth request is the nth entry. The proxy's first stations know no position to match.
+        // Each insert has one row, so the nth request is the nth entry. The proxy's first stations know no position to match.
         var entries = events[Station.TimeTickStage].Where(e => e.Body == "InsertBody").ToList();
-        var replies = load.Responses.Select(r => r.End).Order().ToList();
         foreach (var (n, entry) in entries.Index())
         {
             var previous = load.Responses[n].Start;
@@ -45,7 +45,7 @@ internal sealed class Stations() : Experiment("stations", order: 2)
                 previous = Step(NameOf(station), (int)station, previous, TimeAt(station));
             }
 
-            Step(Reply, s_path.Length + 1, previous, replies[n]);
+            Step(Reply, s_path.Length + 1, previous, load.Responses[n].End);
             Step(NameOf(Station.GrowingVisible), s_path.Length + 2, TimeAt(Station.Durable), TimeAt(Station.GrowingVisible));
 
             double TimeAt(Station station)
@@ -56,7 +56,8 @@ internal sealed class Stations() : Experiment("stations", order: 2)
                     < Station.ChannelAppender => events[station].ElementAt(n),
                     Station.GroupCommit => inLog.Last(group => group.Position <= entry.Position),
                     Station.Durable => inLog.First(group => group.Position > entry.Position),
-                    Station.ChannelAppender or Station.GrowingVisible => events[station].First(e => e.Position == entry.Position),
+                    Station.ChannelAppender or Station.GrowingVisible => events[station]
+                        .First(e => e.Position == entry.Position && new VChannel(e.Channel).PChannel.Name == entry.Channel),
                     _ => inLog.First(e => e.Position == entry.Position),
                 }).Time;
             }

@@ -7,6 +7,7 @@ namespace MiniMilvus.Freshness;
 internal sealed class Tenants() : Experiment("tenants", order: 8)
 {
     public const string CountsOption = "--collections";
+    private const string LogsSetting = "Coordinator:PChannels";
     private const int RowsPerCollection = 100, PerSecond = 50;
     private const double SecondsPerMonth = 30 * 24 * 3600;
 
@@ -62,14 +63,14 @@ internal sealed class Tenants() : Experiment("tenants", order: 8)
 
     public override bool UsesInstruments(RunSettings run) => true;
 
-    public override IEnumerable<string> FixedSettings => ["Coordinator:PChannels"];
+    public override IEnumerable<string> VariedSettings => [LogsSetting];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var counts = trial.Run.Options.GetValueOrDefault(CountsOption) ?? (trial.Run.IsQuick ? [4, 16] : [5, 20, 80]);
-        foreach (var logs in trial.Shuffled<int>(trial.Run.IsQuick ? [1, 4] : [1, 4, 16]))
+        foreach (var logs in trial.Values(LogsSetting, o => o.Coordinator.PChannels, trial.Run.IsQuick ? [1, 4] : [1, 4, 16]))
         {
-            var settings = new Dictionary<string, string> { ["Coordinator:PChannels"] = $"{logs}" };
+            var settings = new Dictionary<string, string> { [LogsSetting] = $"{logs}" };
             await using var server = await trial.StartServerAsync(settings, ct);
             var tenants = new List<TestCollection>(); // They are deleted with the server.
             foreach (var count in counts.Distinct().Order())

@@ -26,7 +26,7 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
 
     public override bool UsesInstruments(RunSettings run) => true;
 
-    public override IEnumerable<string> FixedSettings => ["StreamingNode:TimeTickPersist", "StreamingNode:TimeTickInterval"];
+    public override IEnumerable<string> VariedSettings => ["StreamingNode:TimeTickPersist", "StreamingNode:TimeTickInterval"];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {

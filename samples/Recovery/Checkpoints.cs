@@ -8,6 +8,7 @@ namespace MiniMilvus.Recovery;
 /// </summary>
 internal sealed class Checkpoints() : Experiment("checkpoints", order: 3)
 {
+    private const string Setting = "StreamingNode:SegmentRowsMax";
     private const int RowsPerInsert = 1_000;
     private const int InsertsPerSecond = 40;
 
@@ -44,15 +45,15 @@ internal sealed class Checkpoints() : Experiment("checkpoints", order: 3)
 
     public override bool UsesInstruments(RunSettings run) => true;
 
-    public override IEnumerable<string> FixedSettings => ["StreamingNode:SegmentRowsMax"];
+    public override IEnumerable<string> VariedSettings => [Setting];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var (rows, intervals) = Plan(trial.Run);
         trial.State("rows", rows);
-        foreach (var interval in trial.Shuffled(intervals))
+        foreach (var interval in trial.Values(Setting, o => o.StreamingNode.SegmentRowsMax, intervals.Select(usual => (long)usual)))
         {
-            var settings = new Dictionary<string, string>(s_timers) { ["StreamingNode:SegmentRowsMax"] = $"{interval}" };
+            var settings = new Dictionary<string, string>(s_timers) { [Setting] = $"{interval}" };
             await using var server = await trial.StartServerAsync(settings, ct);
             var collection = await TestCollection.CreateAsync(server, trial.Seed, rows: 0, ct);
             await server.TraceAsync([Station.TimeTickStage], ct);
@@ -88,10 +89,10 @@ internal sealed class Checkpoints() : Experiment("checkpoints", order: 3)
             "checkpoints",
             "The checkpoint interval: recovery time against bytes written",
             "A checkpoint advances when a segment is sealed and flushed, so the interval is the segment size. Every cell inserts the same "
-            + "rows and is killed halfway through an interval; the longest never reaches a checkpoint. Recovery lasts from the end of "
-            + "process start until the segments are loaded and the log is replayed. Bytes written are one copy of the log plus all "
-            + "segment, index and compaction output up to the kill. Checkpoint, truncation and compaction timers are shortened to fit "
-            + "a trial of seconds.",
+            + "rows. With the default intervals, it is killed halfway through one, and the longest never reaches a checkpoint. "
+            + "Recovery lasts from the end of process start until the segments are loaded and the log is replayed. "
+            + "Bytes written are one copy of the log plus all segment, index and compaction output up to the kill. "
+            + "Checkpoint, truncation and compaction timers are shortened to fit a trial of seconds.",
             string.Join(' ', setups.Select(Finding)),
             [
                 PanelOf("Log to replay", "log replayed (MB)", "replayed_bytes"),

@@ -28,8 +28,6 @@ internal sealed class LostMachine() : Experiment("lost-machine", order: 6)
 
     public override bool UsesInstruments(RunSettings run) => true;
 
-    public override IEnumerable<string> FixedSettings => ["MetaType"];
-
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
         var sizes = trial.Run.Options.GetValueOrDefault(RowsOption)

@@ -21,11 +21,13 @@ internal sealed class MetadataOverhead() : Experiment("metadata", order: 7)
 
     public override IReadOnlyList<string> Options => Sized;
 
-    public override IEnumerable<string> FixedSettings => ["MetaType"];
+    public override IEnumerable<string> VariedSettings => ["MetaType"];
 
     public override async Task MeasureAsync(Trial trial, CancellationToken ct)
     {
-        var (types, rows, seconds) = (trial.Shuffled(s_types), trial.Rows(SearchedRows), trial.Seconds(1));
+        var chosen = trial.Values("MetaType", o => $"{o.MetaType}", s_types);
+        string[] types = [chosen[0], chosen[^1]];
+        var (rows, seconds) = (trial.Rows(SearchedRows), trial.Seconds(1));
         await using OwnServer first = await StartAsync(types[0]), second = await StartAsync(types[1]);
         OwnServer[] servers = [first, second];
         var searched = await Task.WhenAll(servers.Select(server => TestCollection.CreateAsync(server, trial.Seed, rows, ct)));
@@ -74,6 +76,7 @@ internal sealed class MetadataOverhead() : Experiment("metadata", order: 7)
     public override IEnumerable<Figure> Plot(IReadOnlyList<Sample> samples)
     {
         var setups = samples.BySetup();
+        var types = s_types.Union(samples.Select(s => s.Series)).ToList();
         yield return new(
             "metadata",
             "Metadata in a folder (Embedded) and in the bucket",
@@ -84,7 +87,7 @@ internal sealed class MetadataOverhead() : Experiment("metadata", order: 7)
 
         Panel PanelOf(string title, string axis, string metric) => new(
             title, new(axis), new("") { Categories = [.. setups.Select(setup => setup.Key.Label)] },
-            [.. s_types.Select(type => new Bars(type, [.. setups.Select(setup => setup.Of(metric, type).Mean())]))]);
+            [.. types.Select(type => new Bars(type, [.. setups.Select(setup => setup.Of(metric, type).Mean())]))]);
 
         static string Change(IEnumerable<Sample> setup, string metric, string unit) =>
             Findings.Change(setup.Of(metric, s_types[0]), setup.Of(metric, s_types[1]), Statistics.Mean, unit);

@@ -20,16 +20,63 @@ public sealed class RunnerTests : IDisposable
             Backends = [Backends.Local, Backends.Quorum],
             Sweep = new Dictionary<string, string[]> { ["Coordinator:PChannels"] = ["1", "2", "4"] },
         };
+        var experiment = new Scripted((_, _) => Task.CompletedTask);
         var plan = Plan(run);
         Assert.Equal(plan.Select(b => b.Repeat).Order(), plan.Select(b => b.Repeat));
-        Assert.All(plan.Chunk(6), repeat => Assert.Equal(6, repeat.DistinctBy(b => b.Setup).Count()));
-        Assert.All(plan, b => Assert.Equal(b.Setup.Variant, $"Coordinator:PChannels={b.Settings["Coordinator:PChannels"]}"));
-        Assert.True(plan.Chunk(6).DistinctBy(repeat => repeat[0].Setup).Count() > 1);
-        Assert.Equal(plan.Select(b => b.Setup), Plan(run).Select(b => b.Setup));
-        Assert.NotEqual(plan.Select(b => b.Setup), Plan(run with { Seed = 2 }).Select(b => b.Setup));
+        Assert.All(plan.Chunk(6), repeat => Assert.Equal(6, repeat.DistinctBy(SetupOf).Count()));
+        Assert.All(plan, b => Assert.Equal(SetupOf(b).Variant, $"Coordinator:PChannels={b.Variant.Run.Set["Coordinator:PChannels"]}"));
+        Assert.True(plan.Chunk(6).DistinctBy(repeat => SetupOf(repeat[0])).Count() > 1);
+        Assert.Equal(plan.Select(SetupOf), Plan(run).Select(SetupOf));
+        Assert.NotEqual(plan.Select(SetupOf), Plan(run with { Seed = 2 }).Select(SetupOf));
 
-        List<Runner.Block> Plan(RunSettings settings) =>
-            new Runner(settings, [new Scripted((_, _) => Task.CompletedTask)], "", new()).Plan();
+        List<Runner.Block> Plan(RunSettings settings) => new Runner(settings, [experiment], "", new()).Plan();
+
+        Setup SetupOf(Runner.Block block) => block.SetupOf(experiment);
+    }
+
+    [Fact]
+    public async Task Sweep_replaces_the_values_that_an_experiment_varies_and_overrides_its_size()
+    {
+        var experiment = new Scripted((trial, _) =>
+        {
+            foreach (var logs in trial.Values("Coordinator:PChannels", o => o.Coordinator.PChannels, [1, 4]))
+            {
+                trial.Record("", logs, "rows", trial.Rows(usual: 5));
+            }
+
+            return Task.CompletedTask;
+        })
+        {
+            Varied = ["Coordinator:PChannels"],
+        };
+        var program = new SampleProgram("Test", "", (_, _) => []) { Experiments = [experiment] };
+
+        Assert.Equal(0, await program.InvokeAsync(
+            ["--backends", "local", "--repeats", "1", "--sweep", "coordinator.pchannels=2,3", "--sweep", "rows=7,8", "--output", _folder]));
+
+        var samples = RunFiles.Read(Assert.Single(Directory.GetDirectories(_folder)), "Test").Samples;
+        Assert.Equal(
+            [("rows=7", 2.0, 7.0), ("rows=7", 3, 7), ("rows=8", 2, 8), ("rows=8", 3, 8)],
+            samples.Select(s => (s.Setup.Variant, s.X, s.Value)).Order());
+    }
+
+    [Fact]
+    public async Task Sweep_of_shards_reaches_the_collections()
+    {
+        await using var server = await MiniMilvusServer.StartAsync(TestHost.In(Path.Combine(_folder, "data")), default);
+        var found = new Dictionary<string, int>();
+        var experiment = new Scripted(async (trial, ct) =>
+        {
+            await using var target = await trial.StartTargetAsync(ct);
+            await using var collection = await TestCollection.CreateAsync(target, trial.Seed, rows: 0, ct);
+            found[trial.Setup.Variant] = (await collection.Writer.DescribeAsync(ct)).ShardsNum;
+        });
+        var program = new SampleProgram("Test", "", (_, _) => []) { Experiments = [experiment] };
+
+        Assert.Equal(0, await program.InvokeAsync(
+            ["--address", server.GrpcAddress, "--repeats", "1", "--sweep", "shards=1,3", "--output", _folder]));
+
+        Assert.Equal(new Dictionary<string, int> { ["shards=1"] = 1, ["shards=3"] = 3 }, found);
     }
 
     [Theory]
@@ -112,6 +159,10 @@ public sealed class RunnerTests : IDisposable
 
     private sealed class Scripted(Func<Trial, CancellationToken, Task> measure) : Experiment("scripted", 1)
     {
+        public string[] Varied { get; init; } = [];
+
+        public override IEnumerable<string> VariedSettings => Varied;
+
         public override IReadOnlyList<(string, string)> Columns => [];
 
         public override IEnumerable<string> Select(IReadOnlyList<string> backends) => backends;

@@ -7,10 +7,11 @@ namespace MiniMilvus.Experiments;
 /// <param name="order">Its place in the run and in the report.</param>
 internal abstract class Experiment(string name, int order)
 {
-    public const string RowsOption = "--rows", SecondsOption = "--seconds";
+    public const string RowsOption = "--rows", SecondsOption = "--seconds", ShardsOption = "--shards";
 
     /// <summary>The options that every <see cref="TestCollection"/> and its server apply.</summary>
-    public static readonly string[] Common = ["--vectors", "--text", "--metric", "--index", "--ef", "--set", "--sweep", "--native"];
+    public static readonly string[] Common =
+        ["--vectors", "--text", "--metric", "--index", "--ef", ShardsOption, "--set", "--sweep", "--native"];
 
     /// <summary>The same, for an experiment that also calls <see cref="Trial.Rows"/> and <see cref="Trial.Seconds"/>.</summary>
     public static readonly string[] Sized = [.. Common, RowsOption, SecondsOption];
@@ -36,8 +37,8 @@ internal abstract class Experiment(string name, int order)
     /// <summary>The options that it applies. A run rejects one that none of its experiments applies. Null accepts all.</summary>
     public virtual IReadOnlyList<string>? Options => null;
 
-    /// <summary>The server settings that it varies or relies on, and which therefore cannot be set.</summary>
-    public virtual IEnumerable<string> FixedSettings => [];
+    /// <summary>The server settings that its plot compares. It takes their values from <see cref="Trial.Values"/>.</summary>
+    public virtual IEnumerable<string> VariedSettings => [];
 
     /// <summary>Whether it skips servers that cannot be killed.</summary>
     public virtual bool NeedsCrash => false;

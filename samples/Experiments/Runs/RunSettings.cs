@@ -42,7 +42,10 @@ internal sealed record RunSettings
     /// <summary>The options that take numbers, such as <c>--rows</c> and <c>--probes</c>, if they were given.</summary>
     public IReadOnlyDictionary<string, int[]> Options { get; init; } = new Dictionary<string, int[]>();
 
-    /// <summary>The same for each <see cref="NamesOption"/>.</summary>
+    /// <summary>Those options that <c>--sweep</c> gives their values, which combine with those of <see cref="Sweep"/>.</summary>
+    public IReadOnlyDictionary<string, int[]> SweptOptions { get; init; } = new Dictionary<string, int[]>();
+
+    /// <summary>The names given to each <see cref="NamesOption"/>.</summary>
     public IReadOnlyDictionary<string, string[]> Names { get; init; } = new Dictionary<string, string[]>();
 
     /// <summary>The command line, without secrets.</summary>
@@ -80,6 +83,8 @@ internal sealed record RunSettings
     public IVectors VectorsOf(int seed) => (IVectors?)Data ?? new SyntheticVectors(seed);
 
     public bool TakesSettings(string backend) => Targets.GetValueOrDefault(backend) is null or { IsMilvus: true, Address: null };
+
+    public bool HasShards(string backend) => Targets.GetValueOrDefault(backend) is null or { IsMilvus: true };
 
     public bool CanCrash(string backend) =>
         Targets.GetValueOrDefault(backend) is not { } spec || (spec.Address is null ? spec.IsDurable : StopCommand is not null);

@@ -10,8 +10,14 @@ namespace MiniMilvus.Experiments;
 internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experiments, string folder, RunLog log)
 {
     /// <summary>The experiments to measure on one setup in one repeat.</summary>
-    public sealed record Block(
-        int Repeat, Setup Setup, ServerBuild? Build, Dictionary<string, string> Settings, IReadOnlyList<Experiment> Experiments);
+    public sealed record Block(int Repeat, string Backend, ServerBuild? Build, Variant Variant, IReadOnlyList<Experiment> Experiments)
+    {
+        public Setup SetupOf(Experiment experiment)
+        {
+            var build = Variant.Run.Builds.Count > 1 ? Build?.Label : "";
+            return new(Backend, $"{build} {Variant.LabelFor(experiment)}".Trim());
+        }
+    }
 
     /// <summary>Runs the experiments, writes their report to a new folder, and returns the exit code.</summary>
     /// <param name="summarize">Adds the program's own files to that folder.</param>
@@ -26,6 +32,11 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
         var status = await Terminal.ShowProgressAsync(progress => new Runner(run, experiments, folder, log).RunAsync(progress, ct));
         var vectors = $"{run.Data?.Dimension ?? SyntheticVectors.Dimension}-dimensional vectors "
             + (run.Data is null or { Name: "synthetic" } ? "(synthetic)" : $"({run.Data.Rows.Length:N0} from {run.Data.Name})");
+        if (run.Options.TryGetValue(Experiment.ShardsOption, out var shards))
+        {
+            changed.Add($"shards={shards[0]}");
+        }
+
         record = log.Complete(record with
         {
             Status = status,
@@ -49,16 +60,15 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
         var selected = experiments.ToDictionary(e => e, e => e.BackendsOf(run).ToList());
         var setups = (from backend in selected.Values.SelectMany(backends => backends).Distinct()
                       from build in run.Builds.Where(_ => Backends.IsOwn(backend)).DefaultIfEmpty()
-                      from variant in ServerSettings.Variants(run.TakesSettings(backend) ? run : new())
-                      let label = $"{(run.Builds.Count > 1 ? build?.Label : "")} {variant.Label}".Trim()
-                      select (Setup: new Setup(backend, label), Build: build, variant.Settings)).ToArray();
+                      from variant in Variant.Of(run, backend)
+                      select (Backend: backend, Build: build, Variant: variant)).ToArray();
         var blocks = new List<Block>();
         for (var repeat = 1; repeat <= run.Repeats; repeat++)
         {
             random.Shuffle(setups);
             var repeated = experiments.Where(e => repeat <= e.Repeats(run));
             blocks.AddRange(setups.Select(s =>
-                new Block(repeat, s.Setup, s.Build, s.Settings, [.. repeated.Where(e => selected[e].Contains(s.Setup.Backend))])));
+                new Block(repeat, s.Backend, s.Build, s.Variant, [.. repeated.Where(e => selected[e].Contains(s.Backend))])));
         }
 
         return blocks;
@@ -89,11 +99,12 @@ internal sealed class Runner(RunSettings run, IReadOnlyList<Experiment> experime
         var (done, total, status) = (0, blocks.Sum(b => b.Experiments.Count), RunStatus.Complete);
         foreach (var block in blocks)
         {
-            var servers = new ServerPool(run, block.Setup.Backend, block.Settings, folder, log) { Build = block.Build };
+            var servers = new ServerPool(block.Variant.Run, block.Backend, block.Variant.Run.Set, folder, log) { Build = block.Build };
             foreach (var experiment in block.Experiments)
             {
-                var (name, stage) = ($"{experiment.Name}, {block.Setup.Label}, repeat {block.Repeat}", "");
-                var trial = new Trial(experiment, block.Setup, block.Repeat, run, servers, log)
+                var setup = block.SetupOf(experiment);
+                var (name, stage) = ($"{experiment.Name}, {setup.Label}, repeat {block.Repeat}", "");
+                var trial = new Trial(experiment, setup, block.Repeat, block.Variant.Run, servers, log)
                 {
                     Progress = (share, text) => progress((done + share) / total, name + (stage = $", {text}")),
                 };

@@ -23,19 +23,18 @@ internal sealed class ServerPool(RunSettings run, string backend, IReadOnlyDicti
     {
         if (_shared is null || (_shared is OwnServer own && own.HasInstruments != experiment.UsesInstruments(run)))
         {
-            return _shared = await StartAsync(experiment, new Dictionary<string, string>(), [], ct);
+            return _shared = await StartAsync(experiment, new Dictionary<string, string>(), ct);
         }
 
         await (_shared is OwnServer ? ChooseAsync(experiment) : Task.CompletedTask);
         return _shared;
     }
 
-    /// <param name="own">The experiment's settings. Those of the user replace them, unless they are fixed.</param>
-    public async Task<Target> StartAsync(
-        Experiment experiment, IReadOnlyDictionary<string, string> own, IEnumerable<string> fixedNames, CancellationToken ct)
+    /// <param name="own">The experiment's settings. Those of the user replace them.</param>
+    public async Task<Target> StartAsync(Experiment experiment, IReadOnlyDictionary<string, string> own, CancellationToken ct)
     {
         await DisposeAsync();
-        var all = settings.ExceptBy(fixedNames, s => s.Key).UnionBy(own, s => s.Key, StringComparer.OrdinalIgnoreCase).ToDictionary();
+        var all = settings.UnionBy(own, s => s.Key, StringComparer.OrdinalIgnoreCase).ToDictionary();
         if (!run.Targets.TryGetValue(backend, out var spec))
         {
             return await OwnServer.StartAsync(run, backend, await ChooseAsync(experiment), all, folder, ct);

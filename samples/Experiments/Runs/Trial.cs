@@ -1,5 +1,6 @@
 using System.Runtime;
 using MiniMilvus.Client;
+using MiniMilvus.Host;
 
 namespace MiniMilvus.Experiments;
 
@@ -32,6 +33,14 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
 
     /// <summary>The value of <c>--seconds</c>, or else the given one.</summary>
     public double Seconds(double usual) => State("seconds", run.Options.GetValueOrDefault(Experiment.SecondsOption)?[0] ?? usual);
+
+    /// <summary>
+    /// The values at which to measure one of the <see cref="Experiment.VariedSettings"/>, in random order: the usual ones, unless
+    /// <c>--set</c> or <c>--sweep</c> gives this trial one.
+    /// </summary>
+    /// <param name="read">Reads that setting.</param>
+    public T[] Values<T>(string setting, Func<HostOptions, T> read, IEnumerable<T> usual) =>
+        run.Set.ContainsKey(setting) ? [read(ServerSettings.Parse(run.Set).Options)] : Shuffled(usual);
 
     /// <summary>Adds a condition to the captions of the experiment's plots.</summary>
     public T State<T>(string name, T value)
@@ -73,15 +82,12 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
             + (server is Server ? (long)(await server.ObserveAsync(ct)).GetValueOrDefault("compiled_methods") : 0);
     }
 
-    /// <summary>A new server with further settings. The experiment warms it up and disposes of it.</summary>
+    /// <summary>A new server with further settings, which the user's override. The experiment warms it up and disposes of it.</summary>
     public Task<Target> StartTargetAsync(CancellationToken ct, IReadOnlyDictionary<string, string>? settings = null)
     {
         settings = settings is null || !run.TakesSettings(setup.Backend) ? new Dictionary<string, string>() : settings;
-        var fixedNames = experiment.Options is null ? settings.Keys : experiment.FixedSettings;
-        var given = run.Set.Keys.Concat(run.Sweep.Keys).ToList();
-        given.FindAll(fixedNames.Contains).ForEach(name => log.Note(name, $"does not apply to {experiment.Name}"));
-        log.Changed(experiment, settings.ExceptBy(given.Except(fixedNames), s => s.Key).ToDictionary());
-        return servers.StartAsync(experiment, settings, fixedNames, ct);
+        log.Changed(experiment, settings.ExceptBy(run.Set.Keys, s => s.Key).ToDictionary());
+        return servers.StartAsync(experiment, settings, ct);
     }
 
     public async Task<OwnServer> StartServerAsync(IReadOnlyDictionary<string, string> settings, CancellationToken ct) =>

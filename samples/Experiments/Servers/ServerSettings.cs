@@ -28,18 +28,6 @@ internal static class ServerSettings
             : (name, value);
     }
 
-    /// <summary>Every combination of the swept values, with its label. Without a sweep there is one, with an empty label.</summary>
-    public static List<(string Label, Dictionary<string, string> Settings)> Variants(RunSettings run)
-    {
-        List<Dictionary<string, string>> variants = [new(run.Set)];
-        foreach (var (name, values) in run.Sweep)
-        {
-            variants = [.. variants.SelectMany(_ => values, (known, value) => new Dictionary<string, string>(known) { [name] = value })];
-        }
-
-        return variants.ConvertAll(variant => (string.Join(" ", run.Sweep.Keys.Select(name => $"{name}={variant[name]}")), variant));
-    }
-
     /// <summary>The environment variables that pass settings to a server.</summary>
     public static Dictionary<string, string> ToVariables(Dictionary<string, string> settings) =>
         settings.ToDictionary(s => $"MINIMILVUS__{s.Key.Replace(":", "__", StringComparison.Ordinal)}", s => s.Value);

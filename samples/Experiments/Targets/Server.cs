@@ -64,6 +64,7 @@ internal class Server(string address, string? folder = null) : Target(folder)
     public override Task CreateAsync(Table table, CancellationToken ct) => CreateAsync(table, new(), ct);
 
     /// <param name="schema">Further fields. The output of a function gets a BM25 index.</param>
+    /// <param name="shards">Applies unless the run has <c>--shards</c>.</param>
     public async Task CreateAsync(Table table, CollectionSchema schema, CancellationToken ct, int shards = 1)
     {
         if (!schema.Fields.Any(field => field.IsPrimaryKey))
@@ -72,6 +73,7 @@ internal class Server(string address, string? folder = null) : Target(folder)
         }
 
         schema.Fields.Add(FieldSchema.CreateFloatVector("vector", table.Dimension));
+        shards = Run.Options.GetValueOrDefault(Experiment.ShardsOption)?[0] ?? shards;
         var created = await Writer.CreateCollectionAsync(table.Name, schema, shardsNum: shards, cancellationToken: ct);
         var parameters = table.Index.Parameters.ToDictionary(p => p.Key, p => $"{p.Value}");
         await created.CreateIndexAsync("vector", table.Index.Type, table.Metric, extraParams: parameters, cancellationToken: ct);

@@ -39,6 +39,8 @@ internal sealed class RunbookCommand : Command
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken ct)
     {
         var run = await _shared.ReadSharedAsync(parsed, new() { WarmUpSecondsMax = 30 }, (null, "minimilvus"));
+        var swept = run.SweptOptions.Keys.FirstOrDefault(option => option != Experiment.ShardsOption);
+        Require(swept is null, $"--sweep: a runbook cannot vary {swept}");
         var searchRate = Number(parsed, _searchRate, 1, 100_000) ?? 200;
         var plays = await ReadPlaysAsync(parsed, run, ct);
         plays = parsed.GetValue(_noFaults) ? plays.ConvertAll(p => (p.Runbook.WithoutFaults(), p.Data)) : plays;
