@@ -41,7 +41,7 @@ public sealed class FreshnessProgramTests : IDisposable
 
         var samples = (await File.ReadAllLinesAsync(Path.Combine(Folder, "samples.csv"))).Select(line => line.Split(',')).ToList();
         var idle = samples.Where(s => s[6] == "entry_bytes_per_hour").ToDictionary(s => s[4], s => double.Parse(s[7]));
-        Assert.True(idle["signalled on demand"] == 0 && idle["stored every 200 ms"] > 0);
+        Assert.True(idle[Timeticks.OnDemand] == 0 && idle["ticks every 200 ms"] > 0);
         var bills = samples.Where(s => s[0] == "tenants" && s[6] == "cost_per_month" && double.Parse(s[7]) > 0);
         Assert.Equal(["1 log", "4 logs"], bills.Select(s => s[4]).Order(StringComparer.Ordinal));
     }
