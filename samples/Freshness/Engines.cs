@@ -151,10 +151,6 @@ internal sealed class Engines() : Experiment("engines", order: 10)
         return normal.Where(second => Enumerable.Range(second, NormalSeconds).All(normal.Contains)).Min(second => (int?)second);
     }
 
-    /// <summary>A percentile of the kills, which are too few for an interval.</summary>
-    public static Estimate? OfKills(IEnumerable<Sample> samples, string metric, double percent) =>
-        samples.Of(metric) is { Count: > 0 } kills ? Rank([.. kills.Select(s => s.Value).Order()], percent) : null;
-
     public override IEnumerable<Figure> Plot(IReadOnlyList<Sample> samples)
     {
         var setups = samples.BySetup();
@@ -169,11 +165,11 @@ internal sealed class Engines() : Experiment("engines", order: 10)
             $"Trials that lost acknowledged writes: {trials.Count(s => s.Value > 0)} of {trials.Count}.",
             [
                 new("From the send until a search reflects it", new("median (ms)"), names,
-                    [.. Prober.Kinds.Select(kind => new Bars(kind, setups.ConvertAll(s => Freshness(s, kind, 50))))]),
+                    [.. Prober.Kinds.Select(kind => new Bars(kind, setups.ConvertAll(s => Freshness(s, kind, Middle))))]),
                 new("From kill -9 until writes and searches succeed", new("seconds"), names,
                 [
-                    new Bars("median kill", setups.ConvertAll(s => OfKills(s, "outage_s", 50))),
-                    new Bars("worst kill", setups.ConvertAll(s => OfKills(s, "outage_s", 100))),
+                    new Bars("median kill", setups.ConvertAll(s => s.Of("outage_s").OverRepeats(Middle))),
+                    new Bars("worst kill", setups.ConvertAll(s => s.Of("outage_s").OverRepeats(Worst))),
                 ]),
             ])
         {
@@ -184,17 +180,20 @@ internal sealed class Engines() : Experiment("engines", order: 10)
             ],
             Summaries =
             [
-                Table([.. Prober.Kinds.Select(kind => $"{kind} p50 (ms)"), "all p95 (ms)", "seen at once", "recall@10"], s =>
+                Table([.. Prober.Kinds.Select(kind => $"{kind} p50 (ms)"), "all p95 (ms)", "seen late (%)", "recall@10"], s =>
                 [
-                    .. Prober.Kinds.Select(kind => Latency(s, Freshness(s, kind, 50))), Latency(s, Freshness(s, null, 95)),
-                    $"{Format(100 * s.FirstHits().Mean()?.Value ?? double.NaN)}%", s.Of("recall").Mean().Cell(),
+                    .. Prober.Kinds.Select(kind => Latency(s, Freshness(s, kind, Middle))),
+                    Latency(s, Freshness(s, null, repeat => repeat.Percentile(95))),
+                    s.FirstHits().OverRepeats(repeat => 100 * repeat.Count(hit => hit.Value == 0) / (double)repeat.Count()).Rounded(),
+                    s.Of("recall").OverRepeats(Statistics.Mean).Rounded(Scorer.RecallDigits),
                 ]),
                 Table(["outage (s)", "worst (s)", "until normal (s)", "lost rows", "anonymous (MB)", "mapped (MB)"], s =>
                 [
-                    OfKills(s, "outage_s", 50).Cell(), OfKills(s, "outage_s", 100).Cell(),
+                    s.Of("outage_s").OverRepeats(Middle).Rounded(), s.Of("outage_s").OverRepeats(Worst).Rounded(),
                     Has(s, "overloaded") ? "overloaded"
-                        : (OfKills(s, "never_normal", 51)?.Value > 0 ? "over " : "") + OfKills(s, "normal_s", 50).Cell(),
-                    $"{s.Of("lost_rows").Sum(lost => lost.Value)}", s.Of("anonymous_mb").Mean().Cell(), s.Of("mapped_mb").Mean().Cell(),
+                        : (Middle(s.Of("never_normal"))?.Value > 0 ? "over " : "") + s.Of("normal_s").OverRepeats(Middle).Rounded(),
+                    $"{s.Of("lost_rows").Sum(lost => lost.Value)}", s.Of("anonymous_mb").OverRepeats(Middle).Rounded(),
+                    s.Of("mapped_mb").OverRepeats(Middle).Rounded(),
                 ]),
             ],
         };
@@ -202,10 +201,10 @@ internal sealed class Engines() : Experiment("engines", order: 10)
         static bool Has(IEnumerable<Sample> setup, string metric) => setup.Of(metric).Exists(s => s.Value > 0);
 
         // The latency of an overloaded server is the length of its queue, and grows with the trial.
-        static Estimate? Freshness(IEnumerable<Sample> setup, string? kind, double percent) =>
-            Has(setup, "overloaded") ? null : setup.Of("send_to_found_ms", kind).Percentile(percent);
+        static Estimate? Freshness(IEnumerable<Sample> setup, string? kind, Func<IEnumerable<Sample>, Estimate?> statistic) =>
+            Has(setup, "overloaded") ? null : setup.Of("send_to_found_ms", kind).OverRepeats(statistic);
 
-        static string Latency(IEnumerable<Sample> setup, Estimate? value) => Has(setup, "overloaded") ? "overloaded" : value.Cell();
+        static string Latency(IEnumerable<Sample> setup, Estimate? value) => Has(setup, "overloaded") ? "overloaded" : value.Rounded();
 
         List<string[]> Table(string[] header, Func<IEnumerable<Sample>, string[]> cells) =>
             [["server", .. header], .. setups.Zip(labels, string[] (setup, name) => [name, .. cells(setup)])];
@@ -216,6 +215,11 @@ internal sealed class Engines() : Experiment("engines", order: 10)
             var found => [$"{text}: {string.Join("; ", found)}."],
         };
     }
+
+    /// <summary>The median of any number of samples: the kills of a repeat are too few for a percentile.</summary>
+    private static Estimate? Middle(IEnumerable<Sample> samples) => MedianAndRange([.. samples.Select(s => s.Value)])?.Value;
+
+    private static Estimate? Worst(IEnumerable<Sample> samples) => samples.Max(s => s.Value);
 
     private static double MedianOf(IEnumerable<Response> responses) =>
         Rank([.. responses.Select(r => r.LatencyMs).DefaultIfEmpty().Order()], 50);

@@ -57,14 +57,16 @@ internal sealed class Failover() : Experiment("cluster", order: 5)
             string.Join(' ', setups.Select(Finding)),
             [.. setups.Select(PanelOf)])
         {
-            Table =
+            Summaries =
             [
-                ["setup", "fault", "median gap (ms)", "worst gap (ms)", "failed calls", "median rejoin gap (ms)", "worst rejoin gap (ms)"],
-                .. setups.SelectMany(Faults, (setup, fault) => (string[])
                 [
-                    setup.Key.Label, fault.Key, .. MedianAndWorst(fault.Of("gap_ms")), $"{fault.Of("failed_calls").Sum(s => s.Value)}",
-                    .. MedianAndWorst(fault.Of("rejoin_gap_ms")),
-                ]),
+                    ["setup", "fault", "gap (ms)", "failed calls", "gap at the rejoin (ms)"],
+                    .. setups.SelectMany(Faults, (setup, fault) => (string[])
+                    [
+                        setup.Key.Label, fault.Key, fault.Of("gap_ms").OverRepeats(Statistics.Mean).Rounded(),
+                        $"{fault.Of("failed_calls").Sum(s => s.Value)}", fault.Of("rejoin_gap_ms").OverRepeats(Statistics.Mean).Rounded(),
+                    ]),
+                ],
             ],
         };
     }
@@ -114,7 +116,4 @@ internal sealed class Failover() : Experiment("cluster", order: 5)
     }
 
     private static Sample MedianOf(List<Sample> samples) => samples.OrderBy(s => s.Value).ElementAt(samples.Count / 2);
-
-    private static string[] MedianAndWorst(List<Sample> gaps) =>
-        gaps.Count == 0 ? ["", ""] : [Statistics.Format(MedianOf(gaps).Value), Statistics.Format(gaps.Max(s => s.Value))];
 }

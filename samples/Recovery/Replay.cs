@@ -28,7 +28,7 @@ internal sealed class Replay() : Experiment(Key, order: 2)
         ("unacked_found_rows", "rows that were in flight at the kill and survived, which is allowed"),
     ];
 
-    public override int Repeats(RunSettings run) => (run.Repeats + 1) / 2;
+    public override int Repeats(RunSettings run) => run.IsQuick ? 1 : run.Repeats;
 
     public static int[] Sizes(RunSettings run) => run.Options.GetValueOrDefault(RowsOption)
         ?? (run.IsQuick ? [2_000, 50_000, 100_000] : [2_000, 25_000, 100_000, 200_000]);
@@ -115,14 +115,14 @@ internal sealed class Replay() : Experiment(Key, order: 2)
             .. samples.Of("stage_ms").Select(s => s.Series).Distinct().Select(stage => (stage, "stage_ms", stage)),
             ("index", "index_ms", ""),
         ];
-        Mark[] bars = [.. parts.Select(p => new Bars(p.Label, [.. cells.Select(c => c.Samples.Of(p.Metric, p.Series).Mean())]))];
+        Mark[] bars = [.. parts.Select(p => new Bars(p.Label, [.. cells.Select(c => Duration(c.Samples, p.Metric, p.Series))]))];
         var findings = cells.GroupBy(c => c.Setup, (_, sizes) => sizes.MaxBy(c => (c.HasIndex, c.Rows))).Select(cell =>
             $"{cell.Setup.Label}: {cell.Rows:N0} rows are searchable after {cell.Samples.Of("all_visible_ms").Mean().Format("ms")}; "
             + $"{Findings.Longest("stage", cell.Samples.Of("stage_ms").GroupBy(s => s.Series, (name, all) => (name, all.ToList())))}.");
         return new(
             "replay-stages",
             "Where recovery time goes",
-            "Each bar shows the mean duration of the stages that the new server logs. It launches its process, resolves the settings, "
+            "Each bar shows the median duration of the stages that the new server logs. It launches its process, resolves the settings, "
             + "opens the stores, listens, starts the roles, and waits until they have recovered: the logs are fenced and replayed, and "
             + "the collection is loaded. It is then ready. The last part lasts until less than one batch of rows is left to index. "
             + "Searches do not wait for the index: they scan the rows that it lacks. "
@@ -131,16 +131,20 @@ internal sealed class Replay() : Experiment(Key, order: 2)
             [new("", new("time since launch (ms)"), names, bars) { IsStacked = true }])
         {
             Columns = 1,
-            Table =
+            Summaries =
             [
-                ["setup", "rows", .. parts.Select(p => $"{p.Label} (ms)"), "all rows searchable (ms)"],
-                .. cells.Select(c => (string[])
                 [
-                    c.Setup.Label, $"{c.Rows:N0}",
-                    .. parts.Select(p => $"{c.Samples.Of(p.Metric, p.Series).Mean()}"), $"{c.Samples.Of("all_visible_ms").Mean()}",
-                ]),
+                    ["setup", "rows", .. parts.Select(p => $"{p.Label} (ms)"), "all rows searchable (ms)"],
+                    .. cells.Select(c => (string[])
+                    [
+                        c.Setup.Label, $"{c.Rows:N0}", .. parts.Select(p => Duration(c.Samples, p.Metric, p.Series).Rounded()),
+                        Duration(c.Samples, "all_visible_ms", "").Rounded(),
+                    ]),
+                ],
             ],
         };
+
+        static Estimate? Duration(List<Sample> cell, string metric, string series) => cell.Of(metric, series).OverRepeats(Statistics.Mean);
     }
 
     private static Figure PlotSlope(IReadOnlyList<Sample> samples)

@@ -72,7 +72,7 @@ public sealed class BrokenServerTests : IDisposable
         var tables = Assert.Single(new Engines().Plot(samples)).Summaries;
 
         Assert.Equal("overloaded", tables[0][1][1]);
-        Assert.Equal(["peer", "3", "9"], tables[1][1][..3]);
+        Assert.Equal(["peer", "3.0", "9.0"], tables[1][1][..3]);
 
         static Sample Of(string metric, double value) => new("engines", new("peer"), 1, "", 0, metric, value);
     }

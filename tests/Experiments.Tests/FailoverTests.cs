@@ -43,7 +43,7 @@ public sealed class FailoverTests
         var panel = Assert.Single(figure.Panels);
         Assert.Equal([Failover.NoFault, Killed], panel.Y.Categories);
         Assert.Equal([250, 250, 500], panel.Marks.Cast<Bars>().Select(bars => bars.Values[1]!.Value.Value));
-        Assert.Equal([Backends.Quorum, Killed, "1,000", "8,000"], figure.Table[2][..4]);
+        Assert.Equal([Backends.Quorum, Killed, "1,000 (500–8,000)"], figure.Summaries[0][2][..3]);
         Assert.Contains("125 ms with no fault, 500 to 8,000 ms for kill -9. The repeats are too few", figure.Finding);
     }
 

@@ -89,6 +89,7 @@ public sealed class RecoveryPlotTests
             {
                 Assert.DoesNotContain("NaN", figure.Finding, StringComparison.Ordinal);
                 Assert.All(figure.Table, row => Assert.Equal(figure.Table[0].Length, row.Length));
+                Assert.All(figure.Summaries, table => Assert.Single(table.DistinctBy(row => row.Length)));
             }
         }
     }

@@ -14,7 +14,7 @@ internal sealed record Figure(string Name, string Title, string Caption, string 
     /// <summary>The numbers behind the plot; the first row is the header.</summary>
     public IReadOnlyList<string[]> Table { get; init; } = [];
 
-    /// <summary>Further tables, which the terminal shows too.</summary>
+    /// <summary>Further tables, which the terminal and the manual show too: two digits, and the range of the repeats.</summary>
     public IReadOnlyList<List<string[]>> Summaries { get; init; } = [];
 }
 

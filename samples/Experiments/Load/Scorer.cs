@@ -19,6 +19,9 @@ internal static class Scorer
 {
     public const int K = 10;
 
+    /// <summary>A summary gives recall a third digit, because two cannot tell 0.995 from 1.</summary>
+    public const int RecallDigits = 3;
+
     /// <summary>Each vector is read from memory once for this many queries.</summary>
     private const int QueriesPerBlock = 16;
 

@@ -38,7 +38,7 @@ internal static class BurstReport
         [
             [$"{target.Label}, after the load", .. columns.Select(column => column.Name)],
             .. target.Trials.SelectMany(Windows).GroupBy(window => $"{window.From} to {window.To} s").Select(repeats =>
-                (string[])[repeats.Key, .. columns.Select(column => RunbookExperiment.Cell([.. repeats.Select(column.Of)]))]),
+                (string[])[repeats.Key, .. columns.Select(column => RunbookExperiment.Cell(column.Name, repeats.Select(column.Of)))]),
         ];
     }
 

@@ -106,11 +106,13 @@ internal sealed class RunbookExperiment(Runbook runbook, VectorSet data, int sea
     private static List<string[]> Table(string runbook, List<TargetResult> targets, (string Name, Func<TrialResult, double> Of)[] figures)
     {
         List<string[]> rows = [Row(runbook, t => t.Label)];
-        rows.AddRange(figures.Select(figure => Row(figure.Name, target => Cell([.. target.Trials.Select(figure.Of)]))));
+        rows.AddRange(figures.Select(figure => Row(figure.Name, target => Cell(figure.Name, target.Trials.Select(figure.Of)))));
         if (targets.Count > 1 && figures == s_figures)
         {
             var reference = targets[0].Median(t => t.CpuSecondsBeforeFaults);
-            rows.Add(Row("CPU before faults / first target", target => Cell([target.Median(t => t.CpuSecondsBeforeFaults) / reference])));
+            rows.Add(Row("CPU before faults / first target", target => Cell("", target.Trials.Select(Relative))));
+
+            double Relative(TrialResult trial) => trial.CpuSecondsBeforeFaults / reference;
         }
 
         return rows;
@@ -118,6 +120,9 @@ internal sealed class RunbookExperiment(Runbook runbook, VectorSet data, int sea
         string[] Row(string name, Func<TargetResult, string> cell) => [name, .. targets.Select(cell)];
     }
 
-    public static string Cell(double[] values) => values.Any(double.IsNaN) ? "-"
-        : Format(TrialResult.MedianOf(values)) + (values.Length > 1 ? $" [{Format(values.Min())}, {Format(values.Max())}]" : "");
+    public static string Cell(string figure, IEnumerable<double> repeats)
+    {
+        var estimate = MedianAndRange([.. repeats]);
+        return figure.StartsWith("recall", StringComparison.Ordinal) ? estimate.Rounded(Scorer.RecallDigits) : estimate.Rounded();
+    }
 }

@@ -36,11 +36,9 @@ internal static class RunbookFigures
                 : "")
             + ".");
         var caption = $"Lines are medians over the repeats. Seals and faults are those of the first repeat on {targets[0].Label}. "
-            + "The table has the range of the repeats in brackets, and a dash for too few samples. Its latencies end at the first kill.";
-        return new(runbook, $"Search while the data changes: {runbook}", caption, string.Join(' ', findings), WithData(panels))
-        {
-            Subtitles = findings,
-        };
+            + "The table has the range of the repeats in parentheses, and a dash for too few samples. Its latencies end at the first "
+            + "kill.";
+        return new(runbook, $"Search while the data changes: {runbook}", caption, string.Join(' ', findings), WithData(panels));
 
         List<Line> Lines(Func<TrialResult, IEnumerable<Point>> points) => targets.ConvertAll(target => MedianCurve(target, points));
 
