@@ -64,7 +64,7 @@ public sealed class RecoveryPowerCutTests
 
         var disks = server.SelectMany(a => a.GetTypes()).Where(type => type.IsClass && type.IsAssignableTo(typeof(IDisk)));
         var hooks = typeof(HostOptions).Assembly.GetType("MiniMilvus.Engine.Lifecycle.ServerHooks", throwOnError: true)!;
-        Assert.Equal(["ReadOnlyDisk", "RealDisk", "SimulatedMount"], disks.Select(type => type.Name).Order());
+        Assert.Equal(["ReadOnlyDisk", "RealDisk"], disks.Select(type => type.Name).Order());
         Assert.DoesNotContain(
             hooks.GetProperties().Concat(typeof(HostOptions).GetProperties()),
             property => property.PropertyType.ToString().Contains(nameof(IDisk), StringComparison.Ordinal));
