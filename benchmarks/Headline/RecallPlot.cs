@@ -46,12 +46,12 @@ internal static partial class RecallPlot
         ];
         return FigureSvg.Render(
             new Figure("vectors", "Search through the server", "", "Throughput against recall.", panels),
-            ["ef starts at 10 and doubles at each point. Points are medians, and bars span the repeats."]);
+            ["ef starts at 10 and doubles at each point. Points are medians."]);
 
         Panel PanelOf(string title, string unit, Func<Setting, Spread> rate) => new(title, recall, new Axis(unit),
             [.. curves.Select(curve => new Line(curve.Key, [.. curve.Select(setting => PointOf(setting.Recall, rate(setting)))]))]);
 
-        static Point PointOf(double x, Spread y) => new(x, new Estimate(y.Median, y.Min, y.Max));
+        static Point PointOf(double x, Spread y) => new(x, new Estimate(y.Median, y.Min, y.Max) { IsRange = true });
     }
 
     /// <summary>The settings of each server, in order of increasing ef.</summary>
