@@ -21,8 +21,6 @@ public sealed class StoredReleaseTests : IDisposable
     public static TheoryData<string> Releases =>
         [.. s_releasesWithObsoleteIndexes, "23bdd3ef", "e5a4b98e", "16a4a0ea", "69bf1e6b"];
 
-    private string Data => Path.Combine(_folder.Path, "data");
-
     public void Dispose()
     {
         _http.Dispose();
@@ -33,9 +31,9 @@ public sealed class StoredReleaseTests : IDisposable
     public async Task Folder_opens_whole_and_accepts_writes(string release)
     {
         await ExtractAsync(release);
-        await RunAsync("verify", "--data", Data);
+        await RunAsync("verify", "--data", _folder.Data);
 
-        await using (var server = await ServerProcess.HostAsync(Data))
+        await using (var server = await ServerProcess.HostAsync(_folder.Data))
         {
             await AssertAllCollectionsAsync(server);
             var alias = await PostAsync(server, "aliases/describe", new() { ["aliasName"] = "live" });
@@ -50,8 +48,8 @@ public sealed class StoredReleaseTests : IDisposable
             await StopAsync(server);
         }
 
-        await RunAsync("verify", "--data", Data);
-        await using (var server = await ServerProcess.HostAsync(Data))
+        await RunAsync("verify", "--data", _folder.Data);
+        await using (var server = await ServerProcess.HostAsync(_folder.Data))
         {
             await AssertAllCollectionsAsync(server);
             Assert.False(await HasRebuiltBooksAsync(server));
@@ -64,7 +62,7 @@ public sealed class StoredReleaseTests : IDisposable
     public async Task Snapshot_with_obsolete_indexes_can_be_forked_after_its_source_has_rebuilt_them()
     {
         await ExtractAsync("5bf0dced");
-        await using var server = await ServerProcess.HostAsync(Data);
+        await using var server = await ServerProcess.HostAsync(_folder.Data);
         await AssertAllCollectionsAsync(server);
         await WaitForIndexesAsync(server);
 
@@ -80,7 +78,7 @@ public sealed class StoredReleaseTests : IDisposable
         await WaitForIndexesAsync(server);
         await AssertAllCollectionsAsync(server);
         await StopAsync(server);
-        await RunAsync("verify", "--data", Data);
+        await RunAsync("verify", "--data", _folder.Data);
     }
 
     [Theory, MemberData(nameof(Releases))]
