@@ -45,7 +45,8 @@ public sealed class LogReplayTests
         await world.InsertAsync(segment, 3);
         await world.RollAsync();
         await world.FlipAsync(lost, inHeader: true);
-        Assert.Equal(ErrorKind.Corrupted, (await Assert.ThrowsAsync<MiniMilvusException>(() => BackedUpKeysAsync(world))).Kind);
+        var damaged = await world.BackUpAsync(new MemoryObjectStore(), new BackupPoint.Latest(), hasGaps: true);
+        Assert.Contains(damaged.Gaps, gap => gap.Contains("log 'by-dev_0'", StringComparison.Ordinal));
         Assert.Single(await world.RepairLogAsync(cuts: true));
 
         await world.InsertAsync(segment, 4);
