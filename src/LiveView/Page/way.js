@@ -29,12 +29,15 @@ export function wayOfEntry(entry, log, stations) {
     shard && ['collection', shard.collection ?? shard.shard],
     entry.segment && ['segment', `${entry.segment}${segment ? `, ${segment.state}, ${rowsOf(segment)}` : ''}`],
   ].filter(Boolean);
+
+  // An entry that was written before a restart still reaches the later stations.
+  const wasSeenWritten = 'stamped' in times || 'durable' in times;
+  const unknown = 'Its write timings are unknown: they are recorded only for viewers, and lost at a restart.';
   return element('section', { className: 'way' },
     element('h3', {}, `${nameOf(entry)} `, element('small', {}, noteOf[entry.kind]?.(entry) ?? '')),
     listOfFacts(facts),
-    Object.keys(times).length > 0
-      ? timeline(times, stations.filter(station => station.way === 'row'))
-      : element('p', { className: 'soft' }, 'Its timings are unknown: they are recorded only for viewers, and lost at a restart.'));
+    wasSeenWritten ? null : element('p', { className: 'soft' }, unknown),
+    timeline(times, stations.filter(station => station.way === 'row')));
 }
 
 /** The path of a search, and what it waited for. */

@@ -74,6 +74,8 @@ public sealed class LivePageTests : IAsyncLifetime
         await Expect(_page.Locator(".detail .way")).ToContainTextAsync("timings are unknown");
 
         await PostAsync(shell.Server, "collections/flush", new { collectionName = "tutorial" });
+        await Expect(_page.Locator(".detail .stations")).ToContainTextAsync("in files");
+        await Expect(_page.Locator(".detail .way")).ToContainTextAsync("timings are unknown");
         await _page.ReloadAsync();
         await ExpectRowsAsync(shell.Server, answers);
         var stored = (await PostAsync(shell.Server, "segments/describe", new { collectionName = "tutorial" })).GetProperty("segmentInfos");
