@@ -13,6 +13,7 @@ internal sealed class FakeLog : IAsyncDisposable
         export class Pace {}
         export const paceControls = () => document.createElement('div');
         export const waitedBriefly = () => '';
+        export function mountLegend() {}
         export function connect() {
           const events = new EventSource('/webui/events');
           return { events, searches: [], onChange: () => () => {}, close() { events.close(); } };
