@@ -18,7 +18,7 @@ internal sealed record HeadlineRow(string Table, string Benchmark, string Figure
         new("servers", "vectors", "8 clients", "Eight clients"),
         new("servers", "vectors", "one client", "One client"),
         new("servers", "vectors", "CPU to load and index", "Load and index"),
-        new("embedded", "embedded", "warm search, p50", "Warm search, p50"),
+        new("embedded", "embedded", "warm search, p50", "Search after five seconds, p50"),
         new("embedded", "embedded", "reopen and first search", "Reopen and first search"),
         new("embedded", "embedded", "peak memory after reopening", "Peak memory after reopening"),
         new("log", "wal throughput", "local, 1 KiB records, 1 producer: against the best", "1 KiB records", "write loop"),
