@@ -19,7 +19,7 @@ public sealed class StoredReleaseTests : IDisposable
     private JsonObject _rows = [];
 
     public static TheoryData<string> Releases =>
-        [.. s_releasesWithObsoleteIndexes, "23bdd3ef", "e5a4b98e", "16a4a0ea", "69bf1e6b"];
+        [.. s_releasesWithObsoleteIndexes, "23bdd3ef", "e5a4b98e", "16a4a0ea", "69bf1e6b", "0.9.0"];
 
     public void Dispose()
     {
@@ -89,7 +89,7 @@ public sealed class StoredReleaseTests : IDisposable
 
         await RunAsync("restore", "--from", Path.Combine(_folder.Path, "backup"), "--address", server.GrpcAddress);
 
-        string[] expected = release is "16a4a0ea" or "69bf1e6b" ? ["books", "fork", "notes"] : ["books"];
+        string[] expected = release is "16a4a0ea" or "69bf1e6b" or "0.9.0" ? ["books", "fork", "notes"] : ["books"];
         Assert.Equal(expected, (await PostAsync(server, "collections/list", [])).AsArray().GetValues<string>().Order());
         foreach (var collection in expected)
         {

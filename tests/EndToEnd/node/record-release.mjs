@@ -1,7 +1,7 @@
 // Records the data of a release for StoredReleaseTests: fills its server, kills it, and archives the folder with a backup and the rows
 // that it acknowledged.
 //
-//   node record-release.mjs CLUSTER_VERSION ARCHIVE COMMAND…     for example: 8 ../Releases/COMMIT.tar.br dotnet minimilvus.dll
+//   node record-release.mjs CLUSTER_VERSION ARCHIVE COMMAND…     for example: 8 ../Releases/0.9.0.tar.br dotnet minimilvus.dll
 //
 // The cluster version says which features the release has. Pass 0 for 94889d5.
 import { execFileSync, spawn } from 'node:child_process';
