@@ -68,7 +68,7 @@ internal static class ProxyServices
             new InsertHandler(
                 catalog, keys, new RowValidator(options), rowRouter, writer, locks, guard,
                 new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, guard, catalog, options),
-                new Replacement(catalog, matcher, rowRouter, writer, locks, given.ReadClusterVersion, time),
+                new Replacement(catalog, matcher, rowRouter, writer, locks, streaming, given.ReadClusterVersion, time),
                 metrics, given.Stations),
             new DeleteHandler(catalog, coordinator, matcher, rowRouter, writer, optimisticWriter, locks, metrics),
             new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Milvus;
@@ -106,7 +107,7 @@ internal sealed class InsertHandler(
         if (filter is not null && request is { NumRows: 0, FieldsData: [] })
         {
             var (at, deleted) = await replacement.WriteAsync(
-                collection, request.PartitionName, filter, [], isSchemaBound: false, keyed, ct);
+                collection, request.PartitionName, filter, () => new([]), isSchemaBound: false, keyed, ct);
             return Replaced(KeyColumns.Of(collection.Schema.PrimaryKey, []), at, deleted, keyed);
         }
 
@@ -155,9 +156,8 @@ internal sealed class InsertHandler(
     {
         var partition = Partition(collection, request.PartitionName);
         var (keys, result) = collection.Schema.PrimaryKey.IsAutoId ? await NewKeysAsync(collection, keyed, oldKeys, ct) : (oldKeys, []);
-        var writes = await router.RouteUpsertAsync(collection, partition, oldKeys, Batch(collection, rows, keys), null, ct);
+        var writes = await RouteAsync(keys);
         Emit(Station.RowRouter, collection, rows.Count);
-        writes = keyed?.Attach(collection.Channels, writes, _ => result) ?? writes;
         await locks.WaitAsync(collection.Id, oldKeys, ct);
         await RequireUnambiguousAsync(collection, request.PartitionName, oldKeys, ct);
         var isSchemaBound = IsSchemaBound(collection, request.SchemaTimestamp);
@@ -166,10 +166,31 @@ internal sealed class InsertHandler(
             return Result(keys, await writer.WriteAsync(collection, writes, isSchemaBound, ct), isUpsert: true);
         }
 
-        // A replacement may be written more than once, so generated keys must replace their own rows too.
-        writes = collection.Schema.PrimaryKey.IsAutoId ? RowRouter.WithImpliedDeletes(writes) : writes;
-        var (tick, deleted) = await replacement.WriteAsync(collection, request.PartitionName, filter, writes, isSchemaBound, keyed, ct);
+        var (tick, deleted) = await replacement.WriteAsync(
+            collection, request.PartitionName, filter, RouteRoundAsync, isSchemaBound, keyed, ct);
         return Replaced(keys, tick, deleted, keyed);
+
+        async ValueTask<ImmutableArray<ShardWrite>> RouteAsync(Column newKeys)
+        {
+            var routed = await router.RouteUpsertAsync(collection, partition, oldKeys, Batch(collection, rows, newKeys), null, ct);
+            return keyed?.Attach(collection.Channels, routed, _ => result) ?? routed;
+        }
+
+        // A replacement may be written more than once. Generated keys must then be those of the receipts, and replace their own rows.
+        async ValueTask<ImmutableArray<ShardWrite>> RouteRoundAsync()
+        {
+            if (!collection.Schema.PrimaryKey.IsAutoId)
+            {
+                return writes;
+            }
+
+            if (keyed is { IsRepeat: true })
+            {
+                writes = await RouteAsync(RepeatableIds.Restore(keyed, collection, RepeatableIds.ShardsOf(collection, oldKeys), keys));
+            }
+
+            return RowRouter.WithImpliedDeletes(writes);
+        }
     }
 
     private MutationResult Replaced(Column keys, Timestamp tick, int deleted, KeyedRequest? keyed)

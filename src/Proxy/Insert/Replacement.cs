@@ -5,6 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Idempotency;
@@ -24,24 +25,27 @@ namespace MiniMilvus.Proxy.Insert;
 //
 // A request ends only with a round that every shard accepts. That round has read all earlier versions, so no shard keeps one. Repeating
 // only the rejected shards would leave B on shard 0 and A on shard 1.
+//
+// A receipt therefore does not mean that a shard is done (S14). With an idempotency key, a round writes the last shard only after the
+// others have accepted it. Its receipt marks the end of the request and has the latest tick. Until it exists, any attempt writes the other
+// shards again.
 
 /// <summary>An upsert that also deletes the other rows that pass a filter, in the same transaction on each shard (S19).</summary>
 /// <param name="readClusterVersion">Null if every process is of this release.</param>
 internal sealed class Replacement(
-    Catalog catalog, FilterMatcher matcher, RowRouter router, ShardWriter writer, RowLocks locks,
+    Catalog catalog, FilterMatcher matcher, RowRouter router, ShardWriter writer, RowLocks locks, IStreamingClient streaming,
     Func<CancellationToken, ValueTask<int?>>? readClusterVersion, TimeProvider time)
 {
     private volatile bool _isSupported = readClusterVersion is null;
 
-    /// <param name="upserts">The writes of the upsert alone. A shard may have none.</param>
+    /// <param name="routeUpserts">Returns the writes of the upsert alone for a round. A shard may have none.</param>
     /// <returns>The latest tick, and the number of other rows that were deleted.</returns>
     public async ValueTask<(Timestamp Tick, int Deleted)> WriteAsync(
-        CollectionRecord collection, string partitionName, FilterExpression filter, ImmutableArray<ShardWrite> upserts,
-        bool isSchemaBound, KeyedRequest? keyed, CancellationToken ct)
+        CollectionRecord collection, string partitionName, FilterExpression filter,
+        Func<ValueTask<ImmutableArray<ShardWrite>>> routeUpserts, bool isSchemaBound, KeyedRequest? keyed, CancellationToken ct)
     {
         await RequireSupportedAsync(ct);
         var footprint = Footprints.Of(filter);
-        var own = upserts.SelectMany(write => write.Messages).OfType<DeleteBody>().SelectMany(delete => KeyColumns.KeysOf(delete.Keys));
         var queue = new StringColumn(collection.Schema.PrimaryKey.Id, new[] { $"\0{string.Join(' ', footprint.Terms)}" });
         using var held = await locks.AcquireAsync(collection.Id, queue, ct);
 
@@ -53,16 +57,24 @@ internal sealed class Replacement(
             Matches matches;
             try
             {
+                var upserts = await routeUpserts();
+                var own = upserts.SelectMany(write => write.Messages).OfType<DeleteBody>().SelectMany(d => KeyColumns.KeysOf(d.Keys));
                 var partition = InsertHandler.Partition(collection, partitionName);
                 matches = await matcher.MatchAsync(collection, partition, filter, own, ct);
+
+                // Checked after the read: whatever follows a later end of the request conflicts with this round.
+                if (keyed is not null && applied.Count > 0 && await HasEndedAsync(collection, keyed, ct))
+                {
+                    return (keyed.Tick, keyed.Deleted ?? 0);
+                }
+
                 var deletes = router.RouteDeletes(
                     collection, partition, KeyColumns.Of(collection.Schema.PrimaryKey, matches.Deletes.SelectMany(d => d.Keys)));
-
-                // A shard that has applied an earlier attempt of the request must not apply it again (S14).
-                var writes = collection.Channels.Where(shard => keyed?.TryGetEarlier(shard, out _) != true)
+                var writes = collection.Channels
                     .Select(shard => Combine(collection, shard, partition, deletes, upserts, footprint).IfUnchangedSince(matches.At))
-                    .Select(write => write with { Request = applied.ContainsKey(write.Channel) ? null : keyed });
-                outcomes = await writer.AppendAsync(collection, [.. writes], isSchemaBound && applied.Count == 0, ct);
+                    .Select(write => write with { Request = applied.ContainsKey(write.Channel) ? null : keyed })
+                    .Select(write => write with { IsLast = keyed is not null && write.Channel == collection.Channels[^1] });
+                outcomes = await writer.AppendAsync(collection, [.. writes], isSchemaBound && !HasWritten(), ct);
             }
             catch (MiniMilvusException e) when (applied.Count > 0)
             {
@@ -75,7 +87,7 @@ internal sealed class Replacement(
             }
 
             var failures = outcomes.Select(o => o.Failure).OfType<MiniMilvusException>().ToList();
-            if (failures.Count == 0)
+            if (failures.Count == 0 && outcomes.Length == collection.Channels.Length)
             {
                 var tick = Timestamp.Later(matches.At, ShardWriter.Conclude([.. applied.Values, .. outcomes]));
                 return (tick, applied.Values.Sum(o => o.Write.Deleted ?? 0));
@@ -90,10 +102,26 @@ internal sealed class Replacement(
             collection = Catalog.Require(catalog.Current, collection.Database, collection.Id);
         }
 
-        MiniMilvusException PartlyApplied(MiniMilvusException cause) => applied.Values.Any(o => o.HasWritten)
+        bool HasWritten() => applied.Values.Any(o => o.HasWritten);
+
+        MiniMilvusException PartlyApplied(MiniMilvusException cause) => HasWritten()
             ? MiniMilvusException.OutcomeUnknown(
                 ErrorReason.PartlyApplied, $"the replacement was applied on only some shards; repeat it: {cause.Message}", cause)
             : cause;
+    }
+
+    /// <summary>Whether another attempt has written the last shard. If so, this collects the receipts that the reply needs.</summary>
+    private async ValueTask<bool> HasEndedAsync(CollectionRecord collection, KeyedRequest keyed, CancellationToken ct)
+    {
+        foreach (var shard in collection.Channels.Reverse())
+        {
+            if (!keyed.HasReceipt(shard) && !await keyed.LookUpAsync(streaming, shard, ct))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     /// <summary>A shard without changes gets a delete of no keys, because it must check the condition like the others.</summary>

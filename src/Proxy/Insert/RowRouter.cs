@@ -23,6 +23,9 @@ internal sealed record ShardWrite(VChannel Channel, ImmutableArray<MessageBody> 
     /// <summary>Only asks whether the shard has applied an earlier attempt.</summary>
     public bool IsLookup { get; init; }
 
+    /// <summary>Is sent only if the request's other writes were applied by the same call, so its receipt proves that they were.</summary>
+    public bool IsLast { get; init; }
+
     /// <summary>For a replacement: how many other rows it deletes. Stored in the receipt.</summary>
     public int? Deleted { get; init; }
 

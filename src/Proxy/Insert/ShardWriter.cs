@@ -26,11 +26,16 @@ internal sealed class ShardWriter(IStreamingClient streaming, Catalog catalog, P
         CollectionRecord collection, ImmutableArray<ShardWrite> writes, bool isSchemaBound, CancellationToken ct) =>
         Conclude(await AppendAsync(collection, writes, isSchemaBound, ct));
 
-    /// <summary>Like <see cref="WriteAsync"/>, but returns the outcome of each shard.</summary>
+    /// <summary>Like <see cref="WriteAsync"/>, but returns the outcome of each write that was sent.</summary>
     public async ValueTask<Outcome[]> AppendAsync(
         CollectionRecord collection, ImmutableArray<ShardWrite> writes, bool isSchemaBound, CancellationToken ct)
     {
-        var outcomes = await Task.WhenAll(writes.Select(write => AppendAsync(write, adapts: !isSchemaBound, ct)));
+        var outcomes = await Task.WhenAll(writes.Where(w => !w.IsLast).Select(write => AppendAsync(write, adapts: !isSchemaBound, ct)));
+        if (writes is [.., { IsLast: true } last] && outcomes.All(o => o.Failure is null && !IsRepeat(o)))
+        {
+            outcomes = [.. outcomes, await AppendAsync(last, adapts: !isSchemaBound, ct)];
+        }
+
         if (outcomes.Any(IsMismatch))
         {
             outcomes = await ResolveMismatchAsync(collection, outcomes, ct);
@@ -89,8 +94,9 @@ internal sealed class ShardWriter(IStreamingClient streaming, Catalog catalog, P
     private static string Reasons(List<Outcome> failed) =>
         string.Join("; ", failed.Select(o => $"{o.Write.Rows} rows on {o.Write.Channel} failed: {o.Failure!.Message}"));
 
-    private static bool HasNewReceipt(Outcome outcome) =>
-        outcome is { HasWritten: true, Write.Request: { } request } && !request.TryGetEarlier(outcome.Write.Channel, out _);
+    private static bool IsRepeat(Outcome outcome) => outcome.Write.Request?.TryGetEarlier(outcome.Write.Channel, out _) == true;
+
+    private static bool HasNewReceipt(Outcome outcome) => outcome is { HasWritten: true, Write.Request: not null } && !IsRepeat(outcome);
 
     /// <summary>
     /// A shard does not apply a key twice, so the request cannot be written again after a truncation. It is ordered before the truncation

@@ -83,7 +83,9 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
             var filter = random.Next(3) == 0 ? $"{document} <= {Owner} <= {document}" : $"{Owner} == {document}";
             var request = new UpsertRequest { CollectionName = name, NumRows = (uint)size, FieldsData = { fields } };
             request.ReplaceFilter = filter;
-            return await SendAsync((s, c) => s.Upsert(request.Sent(), c));
+            return document % 2 == 0
+                ? await SendAsync((s, c) => s.Upsert(request.Sent(), c))
+                : await RepeatUntilAcknowledgedAsync(request, key: $"{document}/{writer}");
         }));
 
         // One shard applies a replacement whole or not at all, whatever its caller learns.
@@ -94,6 +96,22 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
             var isWhole = versions.Count == 0 ? !replies.Any(r => r.IsOk) : versions.All(v => v == versions[0] && v % 10 == versions.Count);
             Require(isWhole, OneVersion, $"{name}: document {document} has the rows of the versions [{string.Join(' ', versions)}]");
             Happened.Shared.AddIf(name == "two_shards", Replaced);
+        }
+    }
+
+    private async Task<Reply<MutationResult>> RepeatUntilAcknowledgedAsync(UpsertRequest request, string key)
+    {
+        var reply = await SendAsync(UpsertAsync);
+        await client.UntilTrueAsync($"replacement {key}", async () => reply.IsOk || (reply = await SendAsync(UpsertAsync)).IsOk);
+        var again = await SendAsync(UpsertAsync);
+        Require(!again.IsOk || again.Message!.Timestamp == reply.Message!.Timestamp, "S14 a repeat returns the first result",
+            $"{request.CollectionName}: replacement {key}: expected {reply.Message}, found {again.Message}");
+        return reply;
+
+        Task<MutationResult> UpsertAsync(MilvusGrpcService service, ServerCallContext call)
+        {
+            call.RequestHeaders.Add(Contracts.IdempotencyHeaders.Key, key);
+            return service.Upsert(request.Sent(), call);
         }
     }
 
