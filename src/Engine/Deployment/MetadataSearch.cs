@@ -40,9 +40,9 @@ internal static class MetadataSearch
 
             mark = DeploymentMark.Find(metadata);
         }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.Unavailable)
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
         {
-            return true; // An unreadable store must not be passed over. Opening it reports the error.
+            return true; // A damaged store must not be passed over. Opening it reports the error.
         }
 
         return mark is not { IsInactive: true, Move: { } move } || !await HasMovedAwayAsync(move, clients, ct);
