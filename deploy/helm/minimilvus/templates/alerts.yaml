@@ -109,7 +109,7 @@ spec:
               > 0.05 * sum(rate(milvus_proxy_req_count{ {{- $job }}}[5m]))
           for: 10m
           labels: { severity: warning, {{ $routing }} }
-          annotations: { summary: "More than 5% of the requests fail." }
+          annotations: { summary: "More than 5% of the requests fail. For code 8, check minimilvus_memory_client_bytes." }
         - alert: MiniMilvusSlowSearches
           expr: |
             histogram_quantile(0.99, sum by (le, function_name) (
