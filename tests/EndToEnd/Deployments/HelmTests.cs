@@ -147,7 +147,7 @@ public sealed class HelmTests
         {
             await kubernetes.StartAsync();
             await CreateSecretAsync("generic", "own", "--from-literal=roleSecret=shared", "--from-literal=rootPassword=own-password",
-                "--from-literal=minioPassword=bucket-password");
+                "--from-literal=minioPassword=bucket-password", "--from-literal=etcdPassword=etcd-password");
             await CreateSecretAsync(
                 "generic", "bucket", "--from-literal=accessKeyId=minimilvus", "--from-literal=secretAccessKey=bucket-password");
             await CreateSecretAsync("tls", "api-tls", $"--cert={certificates.Server}", $"--key={certificates.ServerKey}");
