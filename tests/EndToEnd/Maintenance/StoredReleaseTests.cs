@@ -1,25 +1,29 @@
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using MiniMilvus.Launcher;
+using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>
 /// Each archive in <c>Releases/</c> has the data folder of a release that was killed, a backup, and the rows that it had acknowledged.
-/// The folder has indexed segments, delete files, and inserts, upserts and deletes that are only in the log. See
-/// <c>node/record-release.mjs</c>.
+/// The folder has indexed segments, delete files, and inserts, upserts and deletes that are only in the log. An archive whose
+/// name starts with "bucket-" has the same in a bucket. See <c>node/record-release.mjs</c>.
 /// </summary>
 public sealed class StoredReleaseTests : IDisposable
 {
     private static readonly string[] s_releasesWithObsoleteIndexes = ["94889d5", "299dc2ed", "81b20938", "5bf0dced"];
+    private static readonly string[] s_releasesWithRequests = ["69bf1e6b", "0.9.0"];
     private static readonly string[] s_bookVectors = ["graph", "int8", "lists"];
 
     private readonly DataFolder _folder = new(isUnderTest: false);
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private JsonObject _rows = [];
+    private StoredRequests? _requests;
 
     public static TheoryData<string> Releases =>
-        [.. s_releasesWithObsoleteIndexes, "23bdd3ef", "e5a4b98e", "16a4a0ea", "69bf1e6b", "0.9.0"];
+        [.. s_releasesWithObsoleteIndexes, "23bdd3ef", "e5a4b98e", "16a4a0ea", .. s_releasesWithRequests];
 
     public void Dispose()
     {
@@ -48,13 +52,67 @@ public sealed class StoredReleaseTests : IDisposable
             await StopAsync(server);
         }
 
-        await RunAsync("verify", "--data", _folder.Data);
+        var report = await RunAsync("verify", "--data", _folder.Data);
+        Assert.Equal(release == "69bf1e6b", report.Contains("DUPLICATES collection 'twice' in database 'default': 1 rows"));
         await using (var server = await ServerProcess.HostAsync(_folder.Data))
         {
             await AssertAllCollectionsAsync(server);
             Assert.False(await HasRebuiltBooksAsync(server));
             await StopAsync(server);
         }
+    }
+
+    [Theory, InlineData("69bf1e6b"), InlineData("0.9.0")]
+    public async Task Bucket_opens_whole_without_a_folder_and_accepts_writes(string release)
+    {
+        await ExtractAsync($"bucket-{release}");
+        await using var s3 = (await FakeS3.StartAsync()).As(S3Profile.Generic);
+        var objects = Path.Combine(_folder.Path, "bucket");
+        foreach (var file in Directory.GetFiles(objects, "*", SearchOption.AllDirectories))
+        {
+            s3.Place(Path.GetRelativePath(objects, file).Replace('\\', '/'), await File.ReadAllBytesAsync(file));
+        }
+
+        string[] settings =
+        [
+            "--storageType", "remote", "--minio.address", $"http://{s3.Endpoint.Authority}", "--minio.bucketName", FakeS3.Bucket,
+            "--minio.accessKeyId", FakeS3.AccessKey, "--minio.secretAccessKey", FakeS3.SecretKey,
+        ];
+        await using (var server = await ServerProcess.HostAsync(_folder.Data, settings))
+        {
+            await AssertAllCollectionsAsync(server);
+            await ReplaceFirstBookAsync(server);
+            await StopAsync(server);
+        }
+
+        await RunAsync(["verify", "--data", _folder.Data, .. settings]);
+        await using (var server = await ServerProcess.HostAsync(Path.Combine(_folder.Path, "another machine"), settings))
+        {
+            await AssertAllCollectionsAsync(server);
+            await StopAsync(server);
+        }
+    }
+
+    /// <summary>The compaction replaces the segments of the release, whose files the snapshot and the fork still need.</summary>
+    [Fact]
+    public async Task Snapshot_survives_the_compaction_of_its_source()
+    {
+        await ExtractAsync("0.9.0");
+        await using var server = await ServerProcess.HostAsync(
+            _folder.Data, "--common.retentionDuration", "0", "--dataCoord.compaction.enableAutoCompaction", "false");
+        await ReplaceFirstBookAsync(server);
+
+        var job = (await PostAsync(server, "collections/compact", new() { ["collectionName"] = "books" })).AsObject();
+        await BackgroundProcess.WaitAsync([], async () =>
+        {
+            var state = await PostAsync(server, "collections/get_compaction_state", job);
+            return ((string?)state["state"] == "Completed" ? 0 : 1, $"{state}");
+        });
+        Assert.NotEqual(0, (int)(await PostAsync(server, "collections/get_compaction_state", job))["completedPlanNumber"]!);
+
+        await ForkMondayAsync(server);
+        await AssertAllCollectionsAsync(server);
+        await StopAsync(server);
     }
 
     /// <summary>The source, its fork and its snapshot share the index files, and each has its own record of them.</summary>
@@ -66,12 +124,10 @@ public sealed class StoredReleaseTests : IDisposable
         await AssertAllCollectionsAsync(server);
         await WaitForIndexesAsync(server);
 
-        using var client = server.Connect();
-        await client.GetCollection("books").RestoreSnapshotAsync("monday", "second_fork");
-        _rows["second_fork"] = _rows["fork"]!.DeepClone();
-        await LoadAsync(server, "second_fork");
+        await ForkMondayAsync(server);
         await AssertAllCollectionsAsync(server);
 
+        using var client = server.Connect();
         await client.DropAliasAsync("live");
         await client.GetCollection("books").DropAsync();
         _rows.Remove("books");
@@ -89,13 +145,24 @@ public sealed class StoredReleaseTests : IDisposable
 
         await RunAsync("restore", "--from", Path.Combine(_folder.Path, "backup"), "--address", server.GrpcAddress);
 
-        string[] expected = release is "16a4a0ea" or "69bf1e6b" or "0.9.0" ? ["books", "fork", "notes"] : ["books"];
+        string[] expected = release switch
+        {
+            "69bf1e6b" or "0.9.0" => ["books", "fork", "keyed", "notes", "twice"],
+            "16a4a0ea" => ["books", "fork", "notes"],
+            _ => ["books"],
+        };
         Assert.Equal(expected, (await PostAsync(server, "collections/list", [])).AsArray().GetValues<string>().Order());
         foreach (var collection in expected)
         {
             await LoadAsync(server, collection);
-            await AssertCollectionAsync(server, collection);
         }
+
+        foreach (var omitted in _rows.Select(collection => collection.Key).Except(expected).ToList())
+        {
+            _rows.Remove(omitted);
+        }
+
+        await AssertAllCollectionsAsync(server);
     }
 
     /// <summary>The log still has all rows, so a file that is mistaken for a damaged one shows only in the server's messages.</summary>
@@ -106,10 +173,11 @@ public sealed class StoredReleaseTests : IDisposable
         Assert.DoesNotContain(server.LogLines, line => line.Contains("damaged", StringComparison.Ordinal));
     }
 
-    private static async Task RunAsync(params string[] command)
+    private static async Task<string> RunAsync(params string[] command)
     {
         var (code, output) = await Verbs.RunAsync(command);
         Assert.True(code == 0, output);
+        return output;
     }
 
     private static async Task LoadAsync(ServerProcess server, string name)
@@ -147,6 +215,15 @@ public sealed class StoredReleaseTests : IDisposable
     {
         await ReleaseArchives.ExtractAsync(release, _folder.Path);
         _rows = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(_folder.Path, "rows.json")))!.AsObject();
+        _requests = s_releasesWithRequests.Any(release.EndsWith) ? StoredRequests.In(_folder.Path) : null;
+    }
+
+    private async Task ForkMondayAsync(ServerProcess server)
+    {
+        using var client = server.Connect();
+        await client.GetCollection("books").RestoreSnapshotAsync("monday", "second_fork");
+        _rows["second_fork"] = _rows["fork"]!.DeepClone();
+        await LoadAsync(server, "second_fork");
     }
 
     /// <summary>A fork may borrow the new index of its source in memory, and rebuild its own only at a later start.</summary>
@@ -181,6 +258,11 @@ public sealed class StoredReleaseTests : IDisposable
         foreach (var (name, _) in _rows)
         {
             await AssertCollectionAsync(server, name);
+        }
+
+        if (_requests is not null)
+        {
+            await StoredRequest.AssertSameAnswersAsync(_requests.Reads, server.GrpcAddress);
         }
     }
 

@@ -1,4 +1,4 @@
-// Records the store of a release's RAG application for RagUpgradeTests: adds a sentence and two files, kills it, and archives its folder.
+// Records the store of a release's RAG application for RagUpgradeTests: adds a sentence and three files, kills it, and archives its folder.
 //
 //   node record-rag-store.mjs ../Releases/rag-COMMIT.tar.br MiniMilvus.Rag.dll
 //
@@ -54,6 +54,8 @@ await post('notes', JSON.stringify({ text: 'The spare key hangs behind the barom
 const drop = await post('drops');
 await post(`drops/${drop}/files?name=boat.md`, 'The boat is moored at pier four.', 'text/plain');
 await post(`drops/${drop}/files?name=culture.html`, '<p>The culture holds 10<sup>5</sup> cells.</p>', 'text/plain');
+const tabs = '<style>.tab{display:none}</style><p>Prices</p><p class=tab>A day costs 4 euros.</p>';
+await post(`drops/${drop}/files?name=tabs.html`, tabs, 'text/plain');
 await post(`drops/${drop}/read`);
 
 // Vectors are stored in the background. The test fails if one is missing.

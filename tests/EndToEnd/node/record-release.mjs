@@ -1,14 +1,15 @@
-// Records the data of a release for StoredReleaseTests: fills its server, kills it, and archives the folder with a backup and the rows
-// that it acknowledged.
+// Records the data of a release for StoredReleaseTests and StoredRequestTests: fills its server, kills it, and archives the folder with a
+// backup, the rows that it acknowledged, and some requests with their answers.
 //
 //   node record-release.mjs CLUSTER_VERSION ARCHIVE COMMAND…     for example: 8 ../Releases/0.9.0.tar.br dotnet minimilvus.dll
 //
-// The cluster version says which features the release has. Pass 0 for 94889d5.
+// The cluster version says which features the release has. Pass 0 for 94889d5. If the archive's name starts with "bucket-", the server
+// keeps everything in a MinIO that this script starts, and the archive has the objects instead of the folder and the backup.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
 import { brotliCompressSync, constants } from 'node:zlib';
@@ -20,6 +21,10 @@ const hasText = version >= 1;
 const hasUsers = version >= 1;
 const hasForks = version >= 2;
 const hasDeploymentBackups = version >= 6;
+const hasRequests = version >= 7;
+const storesDuplicates = version < 8;
+const isBucket = basename(archive).startsWith('bucket-');
+const minio = { address: '127.0.0.1:18422', user: 'test-access', secret: 'test-secret' };
 
 // Today, a smaller segment gets no index files. The graphs of the first releases take more space per row.
 const indexedRows = version >= 4 ? 1030 : 200;
@@ -150,27 +155,109 @@ async function writeUnflushedRows() {
   }
 }
 
-const run = ['run', '--data', 'data', '--grpc-port', '0', '--http-port', '0'];
+async function post(route, request, key) {
+  const body = JSON.stringify(request);
+  const response = await fetch(`${restUrl}/${route}`, { method: 'POST', body, headers: key ? { 'Idempotency-Key': key } : {} });
+
+  // Kept as text, because a generated key may not fit a JavaScript number.
+  const answer = await response.text();
+  assert.equal(JSON.parse(answer).code, 0, answer);
+  return { route, body, key, answer };
+}
+
+async function recordRequests() {
+  const text = { fieldName: 'text', dataType: 'VarChar', elementTypeParams: { max_length: 99, enable_analyzer: true } };
+  const fields = [{ fieldName: 'id', dataType: 'Int64', isPrimary: true }, { fieldName: 'terms', dataType: 'SparseFloatVector' }, text];
+  const functions = [{ name: 'bm25', type: 'BM25', inputFieldNames: ['text'], outputFieldNames: ['terms'] }];
+  await post('collections/create', {
+    collectionName: 'keyed',
+    schema: { autoID: true, enableDynamicField: true, fields, functions },
+    indexParams: [{ fieldName: 'terms', metricType: 'BM25' }],
+  });
+  await post('collections/create', { collectionName: 'twice', dimension: 2 });
+
+  const keyed = { collectionName: 'keyed' };
+  const twice = { collectionName: 'twice' };
+  const writes = [await post('entities/insert', { ...keyed, data: [{ text: 'Foxes hunt.', page: 1 }, { text: 'Straße' }] }, 'flushed')];
+  await flush('keyed');
+  writes.push(await post('entities/insert', { ...keyed, data: [{ text: 'Owls hunt at night.', page: 2 }] }, 'only in the log'));
+  const pair = [{ id: 1, vector: [1, 2] }, { id: storesDuplicates ? 1 : 2, vector: [3, 4] }];
+  writes.push(await post('entities/insert', { ...twice, data: pair }, 'pair'));
+
+  const strong = { consistencyLevel: 'Strong' };
+  const reads = [
+    await post('entities/query', { ...keyed, ...strong, filter: 'id > 0', outputFields: ['text', 'page'] }),
+    await post('entities/search', { ...keyed, ...strong, data: ['hunt', 'STRASSE'], outputFields: ['text'] }),
+    await post('entities/query', { ...twice, ...strong, outputFields: ['count(*)'] }),
+    await post('entities/get', { ...twice, ...strong, id: [1] }),
+  ];
+  return { writes, reads, token: await tokenOfBooks() };
+}
+
+async function tokenOfBooks() {
+  const body = JSON.stringify({ collectionName: 'books', from: 'now' });
+  const events = await fetch(`${restUrl}/subscriptions/subscribe`, { method: 'POST', body });
+  let text = '';
+  for await (const chunk of events.body.pipeThrough(new TextDecoderStream())) {
+    text += chunk;
+    if (text.includes('\n')) return JSON.parse(text.split('\n')[0]).token;
+  }
+}
+
+async function startMinio() {
+  const env = { ...process.env, MINIO_ROOT_USER: minio.user, MINIO_ROOT_PASSWORD: minio.secret, MINIO_BROWSER: 'off', MINIO_UPDATE: 'off' };
+  const store = spawn('minio', ['server', 'minio', '--address', minio.address], { cwd: folder, env, stdio: 'ignore' });
+  process.on('exit', () => store.kill('SIGKILL'));
+  store.unref();
+  execFileSync('curl', ['-sf', '--retry', '30', '--retry-all-errors', '--retry-delay', '1', `http://${minio.address}/minio/health/cluster`]);
+  return [
+    '--storageType', 'remote', '--minio.address', `http://${minio.address}`, '--minio.bucketName', 'release',
+    '--minio.accessKeyId', minio.user, '--minio.secretAccessKey', minio.secret,
+  ];
+}
+
+function downloadBucket() {
+  const signed = ['-sf', '--aws-sigv4', 'aws:amz:us-east-1:s3', '--user', `${minio.user}:${minio.secret}`];
+  const get = (path, ...options) => execFileSync('curl', [
+    ...signed, '-H', 'x-amz-content-sha256: UNSIGNED-PAYLOAD', ...options, `http://${minio.address}/release/${path}`,
+  ], { cwd: folder, encoding: 'utf8' });
+  const listing = get('?list-type=2');
+  assert.match(listing, /<IsTruncated>false</);
+  for (const [, key] of listing.matchAll(/<Key>(.*?)<\/Key>/g)) {
+    get(key, '--create-dirs', '--output', join('bucket', key));
+  }
+}
+
+const run = ['run', '--data', 'data', '--grpc-port', '0', '--http-port', '0', ...isBucket ? await startMinio() : []];
 const server = spawn(program, [...programArguments, ...run], { cwd: folder, stdio: ['ignore', 'pipe', 'ignore'] });
 process.on('exit', () => server.kill('SIGKILL'));
 const [readyLine] = await once(createInterface(server.stdout), 'line');
-const client = new MilvusClient({ address: readyLine.match(/gRPC (\S+),/)[1], logLevel: 'error', telemetry: { enabled: false } });
+const address = readyLine.match(/gRPC (\S+),/)[1];
+const restUrl = `http://${address}/v2/vectordb`;
+const client = new MilvusClient({ address, logLevel: 'error', telemetry: { enabled: false } });
 
 await fillBooks();
 if (hasText) await fillNotes();
 if (hasForks) await forkBooks();
 await succeed(client.createAlias({ collection_name: 'books', alias: 'live' }));
 if (hasUsers) await succeed(client.createUser({ username: 'alice', password: 'Secret-123' }));
+const requests = hasRequests ? await recordRequests() : {};
 await writeUnflushedRows();
 
-const backup = ['backup', hasDeploymentBackups ? '--all' : 'books', '--to', 'backup', '--data', 'data'];
-execFileSync(program, [...programArguments, ...backup], { cwd: folder });
+if (!isBucket) {
+  const backup = ['backup', hasDeploymentBackups ? '--all' : 'books', '--to', 'backup', '--data', 'data'];
+  execFileSync(program, [...programArguments, ...backup], { cwd: folder });
+}
+
 server.kill('SIGKILL');
 await once(server, 'exit');
 await client.closeConnection();
+if (isBucket) downloadBucket();
 
 const rows = Object.entries(expected).map(([name, byKey]) => [name, [...byKey.values()].sort((a, b) => a.id - b.id)]);
 writeFileSync(join(folder, 'rows.json'), JSON.stringify(Object.fromEntries(rows)));
-const tar = execFileSync('tar', ['-c', '--sort=name', 'backup', 'data', 'rows.json'], { cwd: folder, maxBuffer: Infinity });
+writeFileSync(join(folder, 'requests.json'), JSON.stringify({ ...requests, killedAt: new Date() }));
+const parts = [...isBucket ? ['bucket'] : ['backup', 'data'], 'requests.json', 'rows.json'];
+const tar = execFileSync('tar', ['-c', '--sort=name', ...parts], { cwd: folder, maxBuffer: Infinity });
 writeFileSync(archive, brotliCompressSync(tar, { params: { [constants.BROTLI_PARAM_LGWIN]: 24 } }));
 rmSync(folder, { recursive: true });
