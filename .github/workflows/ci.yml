@@ -12,8 +12,6 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0 # The rolling upgrade builds the previous release.
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 11.0.x

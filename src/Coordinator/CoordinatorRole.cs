@@ -176,11 +176,7 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
     }
 
     /// <inheritdoc/>
-    public async ValueTask<long> ExecuteAsync(DdlCommand command, CancellationToken ct)
-    {
-        await FormatGate.RequireAsync(_meta, command, ct);
-        return await _ddl.ExecuteAsync(command, ct);
-    }
+    public ValueTask<long> ExecuteAsync(DdlCommand command, CancellationToken ct) => _ddl.ExecuteAsync(command, ct);
 
     /// <inheritdoc/>
     public ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct) => _segments.CommitAsync(commit, ct);
@@ -191,12 +187,7 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
     /// <inheritdoc/>
     public ValueTask<long> RegisterAsync(
         string role, string address, ImmutableSortedDictionary<string, string>? labels, CancellationToken ct) =>
-        RegisterAsync(role, address, labels, ProtocolVersion.Current, ct);
-
-    /// <summary>Registers a node of another process, which has the given <see cref="ProtocolVersion"/>.</summary>
-    public ValueTask<long> RegisterAsync(
-        string role, string address, ImmutableSortedDictionary<string, string>? labels, int version, CancellationToken ct) =>
-        _nodes.RegisterAsync(role, address, labels, version, ct);
+        _nodes.RegisterAsync(role, address, labels, ct);
 
     /// <summary>
     /// A node that has lost its connection goes on as the node that it was, until <paramref name="ct"/> ends. Fenced: another process has

@@ -41,11 +41,7 @@ internal static partial class Log
     [LoggerMessage(1011, LogLevel.Warning, "TLS: cannot load the changed files; the old certificate stays in use: {Reason}")]
     public static partial void CertificateRefused(ILogger logger, string reason);
 
-    [LoggerMessage(1040, LogLevel.Information,
-        "cluster version is {Version}; it rises to {Next} when no older process has been connected for {Delay}")]
-    public static partial void UpgradeInProgress(ILogger logger, int version, int next, TimeSpan delay);
-
-    [LoggerMessage(1041, LogLevel.Information, "cluster version is now {Version}: new formats are enabled and older releases are rejected")]
+    [LoggerMessage(1041, LogLevel.Information, "cluster version is now {Version}: older releases are rejected")]
     public static partial void ClusterVersionRaised(ILogger logger, int version);
 
     [LoggerMessage(1015, LogLevel.Information, "log store {Id} is up at {Address}, zone '{Zone}'")]

@@ -25,9 +25,6 @@ public sealed record ProxyDependencies(
     ILoggerFactory Loggers,
     ProxyOptions Options)
 {
-    /// <summary>Reads the cluster version, on which the newest formats depend. Null = every process is of this release.</summary>
-    public Func<CancellationToken, ValueTask<int?>>? ReadClusterVersion { get; init; }
-
     /// <summary>The largest entry that the log accepts.</summary>
     public int LogEntryBytesMax { get; init; } = Options.MessageBytesMax;
 

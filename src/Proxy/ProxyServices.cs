@@ -41,7 +41,6 @@ internal static class ProxyServices
         var (keys, locks) = (new KeyGenerator(coordinator, given.ReadDeploymentId), new RowLocks(options, time));
         var schemas = new SchemaValidator(options);
         var properties = new PropertyRules(given.Loggers.CreateLogger<PropertyRules>());
-        var analyzers = new AnalyzerRules(given.ReadClusterVersion);
         var changes = new AccessChanges(catalog, given.Access, coordinator);
         var counter = new RowCounter(catalog, timestamps, retriever);
         return new ProxyHandlers(
@@ -51,8 +50,8 @@ internal static class ProxyServices
             (database, request, key, convert, mayRepeatIn) =>
                 new WriteCall(database, request, key, convert, mayRepeatIn, given.Access.FormerOwners, streaming),
             new SystemHandler(coordinator, catalog, options, given.MeasureProcess, given.FindProblem),
-            new CollectionHandler(catalog, schemas, analyzers, properties, options),
-            new FieldHandler(catalog, schemas, analyzers),
+            new CollectionHandler(catalog, schemas, properties, options),
+            new FieldHandler(catalog, schemas),
             new FunctionHandler(catalog),
             new PartitionHandler(catalog, counter, options),
             new AliasHandler(catalog, schemas),
@@ -68,13 +67,13 @@ internal static class ProxyServices
             new InsertHandler(
                 catalog, keys, new RowValidator(options), rowRouter, writer, locks, guard,
                 new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, guard, catalog, options),
-                new Replacement(catalog, matcher, rowRouter, writer, locks, streaming, given.ReadClusterVersion, time),
+                new Replacement(catalog, matcher, rowRouter, writer, locks, streaming, time),
                 metrics, given.Stations),
             new DeleteHandler(catalog, coordinator, matcher, rowRouter, writer, optimisticWriter, locks, metrics),
             new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new QueryHandler(catalog, catalogGuard, timestamps, retriever, options),
-            new AnalyzerHandler(catalog, analyzers),
+            new AnalyzerHandler(catalog),
             new FlushHandler(catalog, streaming, coordinator, time),
             new CompactionHandler(catalog, coordinator),
             new ImportHandler(catalog, given.Access.FormerOwners, coordinator, given.Imports, options),
@@ -103,5 +102,5 @@ internal static class ProxyServices
     }
 
     private static RowRouter CreateRouter(ProxyDependencies given) =>
-        new(given.Options, new TokenForwarder(given.ReadClusterVersion, given.Options.RequestBytesMax, given.LogEntryBytesMax));
+        new(given.Options, new TokenForwarder(given.Options.RequestBytesMax, given.LogEntryBytesMax));
 }

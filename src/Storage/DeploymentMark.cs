@@ -76,15 +76,9 @@ public static class DeploymentMark
     /// <summary>The deployment that a metadata store belongs to; null when it has no place for its data yet.</summary>
     public static async ValueTask<string?> FindIdAsync(IMetaStore meta, CancellationToken ct) => (await FindAsync(meta, ct))?.Id;
 
-    /// <summary>The cluster version; null if there is no mark yet. A new deployment starts at the version of this release.</summary>
-    public static async ValueTask<int?> FindVersionAsync(IMetaStore meta, CancellationToken ct) => (await FindAsync(meta, ct))?.Version;
-
-    /// <summary>Raises the cluster version. Only the active coordinator may call it.</summary>
-    public static async ValueTask RaiseVersionAsync(IMetaStore meta, int version, CancellationToken ct)
-    {
-        var mark = await FindAsync(meta, ct) ?? throw MiniMilvusException.Corrupted($"metadata {MetaKey}: expected a mark, found none");
-        await meta.TransactAsync([], [new MetaOperation.Put(MetaKey, (mark with { Version = version }).Encode())], ct);
-    }
+    /// <summary>Raises the cluster version to that of this release. Only the active coordinator may call it.</summary>
+    internal static async ValueTask RaiseVersionAsync(IMetaStore meta, Mark mark, CancellationToken ct) =>
+        await meta.TransactAsync([], [new MetaOperation.Put(MetaKey, (mark with { Version = ProtocolVersion.Current }).Encode())], ct);
 
     /// <summary>Returns null if this is the current copy of the metadata of the deployment that marked the storage.</summary>
     internal static MetadataProblem? FindMismatch(Mark stored, MetaRange metadata, string place)

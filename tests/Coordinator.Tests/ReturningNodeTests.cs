@@ -88,12 +88,13 @@ public sealed class ReturningNodeTests
     }
 
     [Fact]
-    public async Task Session_of_a_node_below_the_oldest_version_ends_when_the_coordinator_starts()
+    public async Task Session_of_a_node_of_an_earlier_release_ends_when_the_coordinator_starts()
     {
         using var world = new World();
         var role = await world.StartAsync();
-        await role.RegisterAsync(NodeSession.QueryNode, "too old", null, ProtocolVersion.Oldest - 1, world.Stop);
-        var supported = await role.RegisterAsync(NodeSession.QueryNode, "supported", null, ProtocolVersion.Oldest, world.Stop);
+        var supported = await role.RegisterAsync(NodeSession.QueryNode, "supported", world.Stop);
+        var older = new NodeSession(supported + 1, NodeSession.QueryNode, "older") { Protocol = ProtocolVersion.Current - 1 };
+        await world.Meta.TransactAsync([], [new MetaOperation.Put(CatalogKeys.Session(older.NodeId), CatalogCodec.Encode(older))], default);
 
         await world.StartAsync();
 

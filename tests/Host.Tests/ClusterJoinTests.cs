@@ -114,7 +114,7 @@ public sealed class ClusterJoinTests(SecuredCoordinator coordinator) : IClassFix
         var meta = new RemoteMetaStore(connections.Connect(coordinator.Address));
         var e = await Assert.ThrowsAsync<MiniMilvusException>(async () => await meta.GetAsync("key", default));
         Assert.Equal(ErrorKind.Invalid, e.Kind);
-        Assert.Matches($"^coordinator at {coordinator.Address} rejected .*: expected deployment .+, found other$", e.Message);
+        Assert.Matches($"^server at {coordinator.Address} rejected .*: expected deployment .+, found other$", e.Message);
     }
 
     [Fact]
@@ -127,59 +127,38 @@ public sealed class ClusterJoinTests(SecuredCoordinator coordinator) : IClassFix
     }
 
     [Fact]
-    public async Task Plaintext_coordinator_rejects_a_TLS_node_an_older_caller_and_a_format_above_the_cluster_version()
+    public async Task Plaintext_cluster_rejects_a_TLS_node_and_every_other_protocol_version()
     {
         var folder = new TemporaryFolder();
-        var options = new HostOptions { Roles = Roles.Coordinator, DataFolder = folder.Path, GrpcPort = 0, HttpPort = 0 };
-        await using (var plain = await MiniMilvusServer.StartAsync(options with { LogToConsole = false }, default))
+        var options = TestHost.In(folder.Path) with { Roles = Roles.Coordinator };
+        await using (var plain = await MiniMilvusServer.StartAsync(options, default))
         {
             await AssertRejectedAsync(Node with { CoordinatorAddress = plain.RoleAddress }, "found a port without it");
 
-            using var channel = GrpcChannel.ForAddress($"http://{plain.RoleAddress}");
-            var e = await Assert.ThrowsAsync<MiniMilvusException>(
-                () => ClusterJoin.RunAsync(channel.CreateCallInvoker(), TimeProvider.System, default));
-            Assert.Equal(
-                (ErrorKind.Invalid, $"coordinator at {plain.RoleAddress} rejected the process at 127.0.0.1: "
-                    + $"expected protocol version {ProtocolVersion.Current} or later, found 1; upgrade this process"),
-                (e.Kind, e.Message));
+            // A proxy that outlives an upgrade still knows the addresses of the nodes.
+            await using var node = await MiniMilvusServer.StartAsync(
+                options with { Roles = Roles.QueryNode, CoordinatorAddress = plain.RoleAddress }, default);
+            await AssertOlderCallerIsRejectedAsync(plain.RoleAddress, older => ClusterJoin.RunAsync(older, TimeProvider.System, default));
+            await AssertOlderCallerIsRejectedAsync(
+                node.RoleAddress, older => new RemoteQueryNode(older).GetLoadStatusAsync(default, default).AsTask());
 
             using var connections = Connections.ToRoles("");
             var invoker = connections.Connect(plain.RoleAddress);
-            await SetClusterVersionAsync(invoker, 7);
-            var field = new FieldSchema { Id = new(101), Name = "f", Type = DataType.VarChar, AnalyzerVersion = 4 };
-            var remote = new RemoteCoordinator(invoker, TimeProvider.System, _ => { }, NullLogger.Instance);
-            e = await Assert.ThrowsAsync<MiniMilvusException>(() => remote.ExecuteAsync(new AddField("d", "c", field), default).AsTask());
-            Assert.Contains("expected cluster version 8, found 7", e.Message);
-            Assert.Null(e.InnerException); // The node checks before it calls, because the coordinator may be older.
-
-            var json = System.Text.Json.JsonSerializer.Serialize(new AddField("d", "c", field), CatalogJson.Default.DdlCommand);
-            var request = new ExecuteRequest { Command = ByteString.CopyFromUtf8(json) };
-            var client = new CoordinatorService.CoordinatorServiceClient(invoker);
-            Assert.Equal(e.Message, (await Assert.ThrowsAsync<RpcException>(async () => await client.ExecuteAsync(request))).Status.Detail);
-        }
-
-        folder.Delete();
-    }
-
-    [Fact]
-    public async Task Node_does_not_join_a_cluster_below_the_oldest_version()
-    {
-        var folder = new TemporaryFolder();
-        var options = new HostOptions { Roles = Roles.Coordinator, DataFolder = folder.Path, GrpcPort = 0, HttpPort = 0 };
-        await using (var server = await MiniMilvusServer.StartAsync(options with { LogToConsole = false }, default))
-        {
-            using var connections = Connections.ToRoles("");
-            var invoker = connections.Connect(server.RoleAddress);
-            await SetClusterVersionAsync(invoker, 7);
-            Assert.Equal("here", await ClusterJoin.RunAsync(invoker, TimeProvider.System, default));
-
-            await SetClusterVersionAsync(invoker, 6);
+            await SetClusterVersionAsync(invoker, 8);
             var e = await Assert.ThrowsAsync<MiniMilvusException>(() => ClusterJoin.RunAsync(invoker, TimeProvider.System, default));
             Assert.Equal(ErrorKind.Invalid, e.Kind);
-            Assert.StartsWith("expected cluster version 7 or later, found 6", e.Message);
+            Assert.StartsWith("the coordinator is of another release: expected protocol version 9, found 8", e.Message);
         }
 
         folder.Delete();
+
+        static async Task AssertOlderCallerIsRejectedAsync(string address, Func<CallInvoker, Task> call)
+        {
+            using var channel = GrpcChannel.ForAddress($"http://{address}");
+            var e = await Assert.ThrowsAsync<MiniMilvusException>(() => call(channel.CreateCallInvoker()));
+            Assert.Equal(ErrorKind.Invalid, e.Kind);
+            Assert.StartsWith($"server at {address} rejected the process at 127.0.0.1: expected protocol version 9, found 1", e.Message);
+        }
     }
 
     [Theory]

@@ -30,12 +30,10 @@ public sealed class AnalyzerTests
         Refused((await world.Service.RunAnalyzer(request, world.Call())).Status, 3000, ErrorCode.UnexpectedError, "klingon");
     }
 
-    [Theory]
-    [InlineData(7, "strasse 北京")]
-    [InlineData(8, "strasse 北 北京 京")]
-    public async Task New_field_gets_the_latest_version_that_the_cluster_allows(int clusterVersion, string tokens)
+    [Fact]
+    public async Task New_field_gets_the_latest_version()
     {
-        await using var world = new Harness { ClusterVersion = clusterVersion };
+        await using var world = new Harness();
         var text = VarChar("created");
         text.TypeParams.Add(Pair("enable_analyzer", "true"));
         Ok(await world.Service.CreateCollection(Create("c", fields: [Int64Key(), Vector(), text]), world.Call()));
@@ -46,7 +44,7 @@ public sealed class AnalyzerTests
             var request = new RunAnalyzerRequest { CollectionName = collection, FieldName = field };
             request.Placeholder.Add(ByteString.CopyFromUtf8("Straße 北京"));
             var answer = await world.Service.RunAnalyzer(request, world.Call());
-            Assert.Equal(tokens, string.Join(' ', answer.Results.Single().Tokens.Select(t => t.Token)));
+            Assert.Equal("strasse 北 北京 京", string.Join(' ', answer.Results.Single().Tokens.Select(t => t.Token)));
         }
     }
 

@@ -35,14 +35,12 @@ internal sealed class Harness : IAsyncDisposable
                     LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Trace).AddProvider(Lines)), options
                 ?? new ProxyOptions())
         {
-            ReadClusterVersion = _ => new(ClusterVersion),
             ReadDeploymentId = _ => new(DeploymentId),
             AskOpenShards = (address, request) => AskOpenShards(address, request),
         });
     }
 
     public AskOpenShards AskOpenShards { get; set; } = (_, _) => Task.FromResult(new OpenShardsResponse());
-    public int? ClusterVersion { get; set; }
     public string DeploymentId { get; init; } = "test";
     public ManualTime Time { get; } = new() { Jumps = true };
     public MemoryMetaStore Meta { get; }

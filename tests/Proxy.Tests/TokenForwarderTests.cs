@@ -19,15 +19,7 @@ public sealed class TokenForwarderTests
     ]);
 
     [Fact]
-    public async Task Tokens_are_left_out_until_cluster_version_8()
-    {
-        var versions = new Queue<int>([7, 8]);
-        var forwarder = new TokenForwarder(_ => new(versions.Dequeue()), long.MaxValue, int.MaxValue);
-
-        Assert.Empty(await forwarder.FindAsync(s_rows, default));
-        Assert.Same(s_texts, Assert.Single(await forwarder.FindAsync(s_rows, default)));
-        Assert.Same(s_texts, Assert.Single(await forwarder.FindAsync(s_rows, default)));
-    }
+    public void Tokens_that_feed_two_functions_are_sent_once() => Assert.Same(s_texts, Assert.Single(TokenForwarder.Find(s_rows)));
 
     [Theory]
     [InlineData(4, 2, 1)]
@@ -36,7 +28,7 @@ public sealed class TokenForwarderTests
     public void Tokens_are_left_out_near_a_size_limit(int messagesPerRequest, int messagesPerEntry, int fields)
     {
         var insert = new InsertBody(new(7), new(8), new(9), 1, s_rows) { Texts = [s_texts] };
-        var forwarder = new TokenForwarder(null, messagesPerRequest * insert.Bytes, messagesPerEntry * (int)insert.Bytes);
+        var forwarder = new TokenForwarder(messagesPerRequest * insert.Bytes, messagesPerEntry * (int)insert.Bytes);
 
         var limited = forwarder.Limit([insert, insert]).Cast<InsertBody>();
 

@@ -25,7 +25,7 @@ public sealed class DeploymentMarkTests : IDisposable
     public async Task The_mark_is_that_of_the_format_page()
     {
         await RequireAsync(_meta, _objects, "1f0c");
-        Assert.Equal("""{"id":"1f0c","isPlaced":true,"version":8}""",
+        Assert.Equal("""{"id":"1f0c","isPlaced":true,"version":9}""",
             System.Text.Encoding.UTF8.GetString((await _objects.GetAsync("deployment.json", default)).Span));
         Assert.Equal((await _objects.GetAsync("deployment.json", default)).ToArray(),
             (await _meta.GetAsync("deployment", default))!.Value.ToArray());

@@ -72,7 +72,7 @@ internal sealed class NodeMembership(
 
     /// <param name="connection">Cancelled when the node's connection closes.</param>
     public async ValueTask<long> RegisterAsync(
-        string role, string address, ImmutableSortedDictionary<string, string>? labels, int version, CancellationToken connection)
+        string role, string address, ImmutableSortedDictionary<string, string>? labels, CancellationToken connection)
     {
         using var turn = await _gate.EnterAsync(connection);
         foreach (var old in sessions.FindAll(role, address).Where(s => IsReplaced(s, connection)))
@@ -80,7 +80,8 @@ internal sealed class NodeMembership(
             await EndAsync(old, connection);
         }
 
-        var session = new NodeSession(await ids.AllocateIdsAsync(1, connection), role, address) { Labels = labels, Protocol = version };
+        var node = await ids.AllocateIdsAsync(1, connection);
+        var session = new NodeSession(node, role, address) { Labels = labels, Protocol = ProtocolVersion.Current };
         await JoinAsync(session, connection);
         return session.NodeId;
     }

@@ -132,9 +132,9 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
             [new MetaCompare.Value(CatalogKeys.Session(nodeId), CatalogCodec.Encode(record))], [put], ct)).Succeeded;
     }
 
-    /// <summary>A node that is too old may still be running. Without a session, it is sent no requests.</summary>
+    /// <summary>A node of an earlier release may still be running. Without a session, it is sent no requests.</summary>
     private bool MayResume(NodeSession session) =>
-        session.Address.Length > 0 && session.NodeId >= FirstNode && session.Version >= ProtocolVersion.Oldest;
+        session.Address.Length > 0 && session.NodeId >= FirstNode && session.Version == ProtocolVersion.Current;
 
     private async ValueTask StoreAsync(NodeSession record, CancellationToken ct)
     {

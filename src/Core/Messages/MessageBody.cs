@@ -36,7 +36,7 @@ public sealed record InsertBody(
 {
     public override MessageType Type => MessageType.Insert;
 
-    /// <summary>The tokens of some text fields of <see cref="Rows"/>. Requires cluster version 8.</summary>
+    /// <summary>The tokens of some text fields of <see cref="Rows"/>.</summary>
     internal ImmutableArray<AnalyzedTexts> Texts { get; init; } = [];
 
     /// <summary>About how many bytes the message takes in memory.</summary>

@@ -21,6 +21,6 @@ public static class AnalyzerVersions
     /// <summary>A field that names no analyzer splits scripts without spaces into n-grams.</summary>
     public const int Fourth = 4;
 
-    /// <summary>The version of new fields, once the cluster version allows it.</summary>
+    /// <summary>The version of new fields.</summary>
     public const int Current = Fourth;
 }

@@ -58,9 +58,9 @@ internal sealed record CoordinatorWiring(ICoordinator Client, IChannelAssigner A
     }
 
     /// <summary>Starts the work that only the leader does. Does nothing in other processes.</summary>
-    public void Lead(Node node, ClusterVersion? version)
+    public void Lead(Node node)
     {
-        if (Role is null || version is null || node.Stores.Ownership is not { } ownership)
+        if (Role is null || node.Stores.Ownership is not { } ownership)
         {
             return;
         }
@@ -68,7 +68,6 @@ internal sealed record CoordinatorWiring(ICoordinator Client, IChannelAssigner A
         var (process, runner, meta) = (node.Process, node.Process.Runner, node.Stores.Meta);
         process.Owned.Add(process.View.Lead(node.Address, Role, ownership, node.Catalog, meta, runner));
         runner.Start("coordinator", Role.RunAsync);
-        runner.Start("cluster version", version.RunAsync);
         var balancer = new ReplicaBalancer(meta, node.Catalog, node.Time, process.Logs.CreateLogger<ReplicaBalancer>());
         runner.Start("replica balancer", balancer.RunAsync);
         if (!process.Plan.HasBucket || node.Options.Scrub.Remote)

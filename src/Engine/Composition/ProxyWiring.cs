@@ -39,7 +39,6 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             Loggers: process.Logs,
             Options: node.Options.Proxy)
         {
-            ReadClusterVersion = token => DeploymentMark.FindVersionAsync(meta, token),
             LogEntryBytesMax = node.Options.Woodpecker.EntryBytesMax,
             ReadDeploymentId = token => DeploymentMark.FindIdAsync(meta, token),
             Imports = new ImportPlace(

@@ -130,7 +130,7 @@ internal sealed class RoleHost(ProcessContext process)
 
         // The streaming node writes the log. The coordinator needs it to finish interrupted schema changes.
         var streamingNode = options.Has(Roles.StreamingNode) ? services.Publish(StreamingNodeWiring.Start(node, coordinator)) : null;
-        coordinator.Lead(node, open.Version);
+        coordinator.Lead(node);
         process.View.Observe(streamingNode, node.QueryReads);
 
         // The query node and the data node read the log independently.

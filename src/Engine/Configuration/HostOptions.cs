@@ -72,9 +72,6 @@ public sealed record HostOptions : IValidatableObject
     /// <summary>A second secret that is accepted but never sent, so that <see cref="RoleSecret"/> can be rotated.</summary>
     public string AlternateRoleSecret { get; init; } = "";
 
-    /// <summary>How long the coordinator must see no process of an older release before it raises the cluster version.</summary>
-    public TimeSpan ClusterVersionDelay { get; init; } = TimeSpan.FromMinutes(1);
-
     /// <summary>How long a stopping node keeps serving while other nodes take over its channels or shards.</summary>
     [TimeRange("00:00:00", "1.00:00:00")]
     public TimeSpan HandOverTimeout { get; init; } = TimeSpan.FromMinutes(5);

@@ -1,6 +1,5 @@
 using System.Security.Authentication;
 using Grpc.Core;
-using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage;
 using MiniMilvus.Transport;
@@ -25,7 +24,12 @@ internal static class ClusterJoin
             try
             {
                 var mark = await DeploymentMark.FindAsync(meta, ct);
-                RequireSupported(mark?.Version);
+                // An older coordinator admits newer nodes, so the node checks too.
+                if (mark is not null && ClusterVersion.FindMismatch(mark.Version) is { } mismatch)
+                {
+                    throw MiniMilvusException.Invalid($"the coordinator is of another release: {mismatch}");
+                }
+
                 return mark?.Id;
             }
             catch (MiniMilvusException e) when (e.InnerException is RpcException { Status: var status } && IsRejection(status))
@@ -36,16 +40,6 @@ internal static class ClusterJoin
             {
                 await Task.Delay(s_pause, time, ct);
             }
-        }
-    }
-
-    /// <summary>Only a coordinator of an earlier release serves below the oldest version. Its nodes could not read our formats.</summary>
-    private static void RequireSupported(int? clusterVersion)
-    {
-        if (clusterVersion < ProtocolVersion.Oldest)
-        {
-            throw MiniMilvusException.Invalid($"expected cluster version {ProtocolVersion.Oldest} or later, found {clusterVersion}: "
-                + "this cluster is too old for a rolling upgrade; stop all its processes, and start them from this release");
         }
     }
 

@@ -7,8 +7,8 @@ using MiniMilvus.Proxy.Access;
 namespace MiniMilvus.Engine.Lifecycle;
 
 /// <summary>A process whose stores are open, and whose roles have not started yet.</summary>
-/// <param name="Version">Null unless this process is the coordinator.</param>
-internal sealed record OpenProcess(ProcessContext Process, Stores Stores, AccessControl Access, ClusterVersion? Version)
+/// <param name="Deployment">The id of the deployment that this process coordinates, or null.</param>
+internal sealed record OpenProcess(ProcessContext Process, Stores Stores, AccessControl Access, string? Deployment)
 {
     /// <summary>Joins the cluster or becomes its coordinator, and opens the stores.</summary>
     public static async Task<OpenProcess> OpenAsync(ProcessContext process, CancellationToken ct)
@@ -27,13 +27,13 @@ internal sealed record OpenProcess(ProcessContext Process, Stores Stores, Access
                 : null,
         };
         ObserveMemory(process);
-        ClusterVersion? version = null;
-        if (options.Has(Roles.Coordinator) && stores.Data is { } data)
+        string? deployment = null;
+        if (options.Has(Roles.Coordinator))
         {
-            version = await ClusterVersion.OpenAsync(options, stores.Meta, data.LogStores, process.Time, process.Logger, ct);
+            deployment = await ClusterVersion.RaiseAsync(stores.Meta, process.Logger, ct);
         }
 
-        return process.Services.Publish(new OpenProcess(process, stores, access, version));
+        return process.Services.Publish(new OpenProcess(process, stores, access, deployment));
     }
 
     private static void ObserveMemory(ProcessContext process)

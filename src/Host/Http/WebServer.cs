@@ -197,11 +197,7 @@ internal sealed class WebServer : IAsyncDisposable
             return next(context);
         });
         _app.Use(_settings.Policy.InvokeAsync);
-        if (open.Version is { } version)
-        {
-            _app.Use(version.InvokeAsync);
-        }
-
+        _app.Use(new CallerCheck(open.Deployment).InvokeAsync);
         _app.Use(_settings.Api.InvokeAsync);
         _app.Use(_held.InvokeAsync);
         if (Options.Security.AuthorizationEnabled)

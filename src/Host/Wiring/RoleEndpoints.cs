@@ -43,28 +43,4 @@ internal static class RoleEndpoints
             endpoints.MapGrpcService<SubscriptionGrpcService>();
         }
     }
-
-    /// <summary>The middleware that checks the cluster and protocol version of calls between roles.</summary>
-    public static Task InvokeAsync(this ClusterVersion version, HttpContext context, RequestDelegate next)
-    {
-        var headers = context.Request.Headers;
-        return context.GetEndpoint()?.Metadata.GetMetadata<RoleService>() is null ? next(context) : version.AdmitAsync(
-            headers[CallerHeaders.Cluster].ToString(), CallerHeaders.ParseVersion(headers[CallerHeaders.Version]),
-            () => next(context), reason => RejectAsync(context, reason));
-    }
-
-    /// <summary>With the kind Invalid, on which every release exits instead of retrying.</summary>
-    private static Task RejectAsync(HttpContext context, string reason)
-    {
-        var connection = context.Connection;
-        var rejection = RpcErrors.ToRpc(MiniMilvusException.Invalid($"coordinator at {connection.LocalIpAddress}:{connection.LocalPort} "
-            + $"rejected the process at {connection.RemoteIpAddress}: {reason}"));
-        GrpcRefusal.Write(context.Response, rejection.StatusCode, rejection.Status.Detail);
-        foreach (var trailer in rejection.Trailers)
-        {
-            context.Response.Headers[trailer.Key] = trailer.Value;
-        }
-
-        return Task.CompletedTask;
-    }
 }

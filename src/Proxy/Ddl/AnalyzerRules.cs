@@ -1,6 +1,5 @@
 using System.Globalization;
 using MiniMilvus.Analysis;
-using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
@@ -8,33 +7,19 @@ using MiniMilvus.Core.Texts;
 namespace MiniMilvus.Proxy.Ddl;
 
 /// <summary>Assigns the analyzer version of new text fields and validates their analyzers.</summary>
-/// <param name="readClusterVersion">Null if every process is of this release.</param>
-internal sealed class AnalyzerRules(Func<CancellationToken, ValueTask<int?>>? readClusterVersion)
+internal static class AnalyzerRules
 {
-    public async ValueTask<CollectionSchema> WithVersionsAsync(CollectionSchema schema, CancellationToken ct)
-    {
-        var version = await DefaultVersionAsync(ct);
-        return schema with { Fields = [.. schema.Fields.Select(field => WithVersion(field, version))] };
-    }
+    public static CollectionSchema WithVersions(CollectionSchema schema) => schema with { Fields = [.. schema.Fields.Select(WithVersion)] };
 
-    public async ValueTask<FieldSchema> WithVersionAsync(FieldSchema field, CancellationToken ct) =>
-        WithVersion(field, await DefaultVersionAsync(ct));
-
-    /// <summary>A request that names no version must keep working during a rolling upgrade.</summary>
-    public async ValueTask<int> DefaultVersionAsync(CancellationToken ct)
-    {
-        var clusterVersion = readClusterVersion is null ? null : await readClusterVersion(ct);
-        return clusterVersion < ProtocolVersion.Eighth ? AnalyzerVersions.Third : AnalyzerVersions.Current;
-    }
-
-    /// <summary>The given version, unless the request names one, as a described or restored schema does.</summary>
-    private static FieldSchema WithVersion(FieldSchema field, int version)
+    /// <summary>The current version, unless the request names one, as a described or restored schema does.</summary>
+    public static FieldSchema WithVersion(FieldSchema field)
     {
         if (!field.IsAnalyzed)
         {
             return field;
         }
 
+        var version = AnalyzerVersions.Current;
         if (field.TypeParams.TryGetValue(AnalyzerVersions.Parameter, out var text)
             && !(int.TryParse(text, CultureInfo.InvariantCulture, out version)
                 && version is >= AnalyzerVersions.First and <= AnalyzerVersions.Current))

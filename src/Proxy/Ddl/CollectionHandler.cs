@@ -16,8 +16,7 @@ using WireSchema = MiniMilvus.Contracts.Wire.Schema.CollectionSchema;
 namespace MiniMilvus.Proxy.Ddl;
 
 /// <summary>Collections: create, drop, describe, list, rename, alter.</summary>
-internal sealed class CollectionHandler(
-    Catalog catalog, SchemaValidator validator, AnalyzerRules analyzers, PropertyRules propertyRules, ProxyOptions options)
+internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validator, PropertyRules propertyRules, ProxyOptions options)
 {
     public async ValueTask<Status> CreateAsync(
         string database, CreateCollectionRequest request, Func<string, bool> mayDescribe, CancellationToken ct)
@@ -30,7 +29,7 @@ internal sealed class CollectionHandler(
             TextValues.ParseDefault(field, properties);
         }
 
-        var schema = await analyzers.WithVersionsAsync(wire.ToCore(request.CollectionName), ct);
+        var schema = AnalyzerRules.WithVersions(wire.ToCore(request.CollectionName));
         // A repeat is not validated: an earlier release may have accepted analyzer parameters that the current version rejects.
         if (Catalog.Find(snapshot, database, schema.Name) is not { } existing
             || SchemaComparison.Difference(existing.Schema, schema) is not null)

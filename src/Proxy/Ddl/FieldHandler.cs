@@ -14,7 +14,7 @@ using WireField = MiniMilvus.Contracts.Wire.Schema.FieldSchema;
 namespace MiniMilvus.Proxy.Ddl;
 
 /// <summary>Fields of collections that are there: one more, or longer values.</summary>
-internal sealed class FieldHandler(Catalog catalog, SchemaValidator validator, AnalyzerRules analyzers)
+internal sealed class FieldHandler(Catalog catalog, SchemaValidator validator)
 {
     private const string MaxLength = "max_length";
     private const string MaxCapacity = "max_capacity";
@@ -38,7 +38,7 @@ internal sealed class FieldHandler(Catalog catalog, SchemaValidator validator, A
     {
         var collection = await catalog.FreshCollectionAsync(database, name, ct);
         TextValues.ParseDefault(wire, collection.Properties);
-        var field = await analyzers.WithVersionAsync(wire.ToCore(), ct);
+        var field = AnalyzerRules.WithVersion(wire.ToCore());
         if (!field.IsNullable)
         {
             throw MiniMilvusException.Invalid($"added field must be nullable, please check it, field name = {field.Name}");

@@ -32,7 +32,7 @@ internal sealed class RowWriter(
                 collection, [.. chunk.Columns], (uint)chunk.Rows, allowsKeys ? KeyRule.Either : KeyRule.BySchema, isPartial: false, ct);
             await generator.ReserveAsync(collection, rows.Keys, ct);
             var keys = rows.Keys ?? await generator.NewAsync(collection, rows.Count, ct);
-            return await router.RouteAsync(collection, part, new RowBatch(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]), ct);
+            return router.Route(collection, part, new RowBatch(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]));
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
         {

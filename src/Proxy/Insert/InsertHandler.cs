@@ -52,7 +52,7 @@ internal sealed class InsertHandler(
         Emit(Station.RowValidator, collection, rows.Count);
         await generator.ReserveAsync(collection, rows.Keys, ct);
         var (keys, result) = rows.Keys is { } given ? (given, []) : await NewKeysAsync(collection, keyed, rows.Count, ct);
-        var writes = await router.RouteAsync(collection, Partition(collection, request.PartitionName), Batch(collection, rows, keys), ct);
+        var writes = router.Route(collection, Partition(collection, request.PartitionName), Batch(collection, rows, keys));
         Emit(Station.RowRouter, collection, rows.Count);
         if (rows.Keys is not null && !RestoredRows.AreIn(request))
         {
@@ -107,7 +107,7 @@ internal sealed class InsertHandler(
         if (filter is not null && request is { NumRows: 0, FieldsData: [] })
         {
             var (at, deleted) = await replacement.WriteAsync(
-                collection, request.PartitionName, filter, () => new([]), isSchemaBound: false, keyed, ct);
+                collection, request.PartitionName, filter, () => [], isSchemaBound: false, keyed, ct);
             return Replaced(KeyColumns.Of(collection.Schema.PrimaryKey, []), at, deleted, keyed);
         }
 
@@ -156,7 +156,7 @@ internal sealed class InsertHandler(
     {
         var partition = Partition(collection, request.PartitionName);
         var (keys, result) = collection.Schema.PrimaryKey.IsAutoId ? await NewKeysAsync(collection, keyed, oldKeys, ct) : (oldKeys, []);
-        var writes = await RouteAsync(keys);
+        var writes = Route(keys);
         Emit(Station.RowRouter, collection, rows.Count);
         await locks.WaitAsync(collection.Id, oldKeys, ct);
         await RequireUnambiguousAsync(collection, request.PartitionName, oldKeys, ct);
@@ -167,17 +167,17 @@ internal sealed class InsertHandler(
         }
 
         var (tick, deleted) = await replacement.WriteAsync(
-            collection, request.PartitionName, filter, RouteRoundAsync, isSchemaBound, keyed, ct);
+            collection, request.PartitionName, filter, RouteRound, isSchemaBound, keyed, ct);
         return Replaced(keys, tick, deleted, keyed);
 
-        async ValueTask<ImmutableArray<ShardWrite>> RouteAsync(Column newKeys)
+        ImmutableArray<ShardWrite> Route(Column newKeys)
         {
-            var routed = await router.RouteUpsertAsync(collection, partition, oldKeys, Batch(collection, rows, newKeys), null, ct);
+            var routed = router.RouteUpsert(collection, partition, oldKeys, Batch(collection, rows, newKeys), ifUnchangedSince: null);
             return keyed?.Attach(collection.Channels, routed, _ => result) ?? routed;
         }
 
         // A replacement may be written more than once. Generated keys must then be those of the receipts, and replace their own rows.
-        async ValueTask<ImmutableArray<ShardWrite>> RouteRoundAsync()
+        ImmutableArray<ShardWrite> RouteRound()
         {
             if (!collection.Schema.PrimaryKey.IsAutoId)
             {
@@ -186,7 +186,7 @@ internal sealed class InsertHandler(
 
             if (keyed is { IsRepeat: true })
             {
-                writes = await RouteAsync(RepeatableIds.Restore(keyed, collection, RepeatableIds.ShardsOf(collection, oldKeys), keys));
+                writes = Route(RepeatableIds.Restore(keyed, collection, RepeatableIds.ShardsOf(collection, oldKeys), keys));
             }
 
             return RowRouter.WithImpliedDeletes(writes);

@@ -61,7 +61,7 @@ internal sealed class PartialUpdate(
             }
 
             var merged = merger.Merge(current.Schema, rows, stored.Columns, places, keys, ct);
-            var writes = await router.RouteUpsertAsync(current, partition, oldKeys, merged, ifUnchangedSince: stored.Snapshot, ct);
+            var writes = router.RouteUpsert(current, partition, oldKeys, merged, ifUnchangedSince: stored.Snapshot);
             return keyed?.Attach(current.Channels.Where(shards.Contains), writes, _ => result) ?? writes;
         }
 

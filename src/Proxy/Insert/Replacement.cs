@@ -31,20 +31,16 @@ namespace MiniMilvus.Proxy.Insert;
 // shards again.
 
 /// <summary>An upsert that also deletes the other rows that pass a filter, in the same transaction on each shard (S19).</summary>
-/// <param name="readClusterVersion">Null if every process is of this release.</param>
 internal sealed class Replacement(
     Catalog catalog, FilterMatcher matcher, RowRouter router, ShardWriter writer, RowLocks locks, IStreamingClient streaming,
-    Func<CancellationToken, ValueTask<int?>>? readClusterVersion, TimeProvider time)
+    TimeProvider time)
 {
-    private volatile bool _isSupported = readClusterVersion is null;
-
     /// <param name="routeUpserts">Returns the writes of the upsert alone for a round. A shard may have none.</param>
     /// <returns>The latest tick, and the number of other rows that were deleted.</returns>
     public async ValueTask<(Timestamp Tick, int Deleted)> WriteAsync(
         CollectionRecord collection, string partitionName, FilterExpression filter,
-        Func<ValueTask<ImmutableArray<ShardWrite>>> routeUpserts, bool isSchemaBound, KeyedRequest? keyed, CancellationToken ct)
+        Func<ImmutableArray<ShardWrite>> routeUpserts, bool isSchemaBound, KeyedRequest? keyed, CancellationToken ct)
     {
-        await RequireSupportedAsync(ct);
         var footprint = Footprints.Of(filter);
         var queue = new StringColumn(collection.Schema.PrimaryKey.Id, new[] { $"\0{string.Join(' ', footprint.Terms)}" });
         using var held = await locks.AcquireAsync(collection.Id, queue, ct);
@@ -57,7 +53,7 @@ internal sealed class Replacement(
             Matches matches;
             try
             {
-                var upserts = await routeUpserts();
+                var upserts = routeUpserts();
                 var own = upserts.SelectMany(write => write.Messages).OfType<DeleteBody>().SelectMany(d => KeyColumns.KeysOf(d.Keys));
                 var partition = InsertHandler.Partition(collection, partitionName);
                 matches = await matcher.MatchAsync(collection, partition, filter, own, ct);
@@ -134,17 +130,5 @@ internal sealed class Replacement(
         var upsert = upserts.FirstOrDefault(write => write.Channel == shard) ?? new ShardWrite(shard, [], 0);
         var messages = delete.Messages.Concat(upsert.Messages).Select(m => m is DeleteBody d ? d with { Footprint = footprint } : m);
         return upsert with { Messages = [.. messages], Rows = upsert.Rows + delete.Rows, Deleted = delete.Rows };
-    }
-
-    private async ValueTask RequireSupportedAsync(CancellationToken ct)
-    {
-        if (!_isSupported && await readClusterVersion!(ct) is < ProtocolVersion.Eighth and var found)
-        {
-            throw MiniMilvusException.Invalid(ErrorReason.NotSupported,
-                $"replace filter: expected cluster version {ProtocolVersion.Eighth}, found {found}; "
-                + "it rises once every process has been upgraded and ClusterVersionDelay has passed");
-        }
-
-        _isSupported = true;
     }
 }

@@ -47,13 +47,10 @@ internal sealed record ShardWrite(VChannel Channel, ImmutableArray<MessageBody> 
 /// </summary>
 internal sealed class RowRouter(ProxyOptions options, TokenForwarder tokens)
 {
-    public async ValueTask<ImmutableArray<ShardWrite>> RouteAsync(
-        CollectionRecord collection, PartitionId partition, RowBatch rows, CancellationToken ct) =>
-        Route(collection, partition, VectorNarrower.Narrow(collection.Schema, rows), await tokens.FindAsync(rows, ct));
-
-    private ImmutableArray<ShardWrite> Route(
-        CollectionRecord collection, PartitionId partition, RowBatch rows, ImmutableArray<AnalyzedTexts> texts)
+    public ImmutableArray<ShardWrite> Route(CollectionRecord collection, PartitionId partition, RowBatch rows)
     {
+        var texts = TokenForwarder.Find(rows);
+        rows = VectorNarrower.Narrow(collection.Schema, rows);
         var bytes = rows.Columns.Sum(ColumnCodec.EncodedBytes);
         if (bytes > options.RequestBytesMax)
         {
@@ -82,12 +79,11 @@ internal sealed class RowRouter(ProxyOptions options, TokenForwarder tokens)
     }
 
     /// <summary>For each shard, the delete of the old keys followed by the new rows (S6). A row is in the shard of its old key.</summary>
-    public async ValueTask<ImmutableArray<ShardWrite>> RouteUpsertAsync(
-        CollectionRecord collection, PartitionId partition, Column oldKeys, RowBatch rows, Timestamp? ifUnchangedSince,
-        CancellationToken ct)
+    public ImmutableArray<ShardWrite> RouteUpsert(
+        CollectionRecord collection, PartitionId partition, Column oldKeys, RowBatch rows, Timestamp? ifUnchangedSince)
     {
         var deletes = RouteDeletes(collection, partition, oldKeys, default, ifUnchangedSince).ToDictionary(w => w.Channel);
-        var inserts = await RouteAsync(collection, partition, rows, ct);
+        var inserts = Route(collection, partition, rows);
         return [.. inserts.Select(w => w with { Messages = [.. deletes[w.Channel].Messages, .. w.Messages] })];
     }
 

@@ -12,7 +12,7 @@ using MiniMilvus.Proxy.Reading;
 namespace MiniMilvus.Proxy.Query;
 
 /// <summary>RunAnalyzer: returns the tokens of texts, using a field's analyzer or one that the request describes.</summary>
-internal sealed class AnalyzerHandler(Catalog catalog, AnalyzerRules rules)
+internal sealed class AnalyzerHandler(Catalog catalog)
 {
     /// <summary>A token takes about 100 bytes in the response object, and as little as one in the request.</summary>
     private const int TokensMax = 1 << 20;
@@ -53,7 +53,7 @@ internal sealed class AnalyzerHandler(Catalog catalog, AnalyzerRules rules)
                 Id = default,
                 Name = "run_analyzer",
                 Type = DataType.VarChar,
-                AnalyzerVersion = await rules.DefaultVersionAsync(ct),
+                AnalyzerVersion = AnalyzerVersions.Current,
                 TypeParams = ImmutableSortedDictionary<string, string>.Empty.Add("analyzer_params", request.AnalyzerParams),
             };
         }

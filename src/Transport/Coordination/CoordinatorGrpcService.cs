@@ -68,14 +68,13 @@ internal sealed class CoordinatorGrpcService(CoordinatorRole coordinator, Func<I
         {
             var node = request.NodeId;
             var labels = request.Labels.Count > 0 ? request.Labels.ToImmutableSortedDictionary() : null;
-            var version = CallerHeaders.ParseVersion(context.RequestHeaders.GetValue(CallerHeaders.Version));
             if (node == 0)
             {
-                node = await coordinator.RegisterAsync(request.Role, request.Address, labels, version, context.CancellationToken);
+                node = await coordinator.RegisterAsync(request.Role, request.Address, labels, context.CancellationToken);
             }
             else
             {
-                var session = new NodeSession(node, request.Role, request.Address) { Labels = labels, Protocol = version };
+                var session = new NodeSession(node, request.Role, request.Address) { Labels = labels, Protocol = ProtocolVersion.Current };
                 await coordinator.ResumeAsync(session, context.CancellationToken);
             }
 

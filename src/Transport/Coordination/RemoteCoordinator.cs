@@ -4,7 +4,6 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Coordinator;
-using MiniMilvus.Coordinator.Ddl;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
@@ -40,7 +39,6 @@ internal sealed class RemoteCoordinator(CallInvoker invoker, TimeProvider time, 
 
     public async ValueTask<long> ExecuteAsync(DdlCommand command, CancellationToken ct)
     {
-        await FormatGate.RequireAsync(new RemoteMetaStore(invoker, _repeated), command, ct); // An older coordinator does not check.
         var json = ByteString.CopyFrom(JsonSerializer.SerializeToUtf8Bytes(command, CatalogJson.Default.DdlCommand));
         try
         {

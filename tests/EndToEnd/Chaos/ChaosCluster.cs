@@ -42,7 +42,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         _nodes = specs.ConvertAll(spec => new ClusterNode(spec.Stage == Stage.Storage ? spec : Server(spec), new(folder)));
 
         NodeSpec Server(NodeSpec spec) => (spec with { Command = ThroughRelays(spec, specs) })
-            .On(ServerProcess.Executable, [.. settings, "--dataFolder", Path.Combine(folder, spec.Name)]);
+            .With([.. settings, "--dataFolder", Path.Combine(folder, spec.Name)]);
     }
 
     public IReadOnlyList<ClusterNode> Nodes => _nodes;

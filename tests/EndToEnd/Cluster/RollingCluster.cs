@@ -30,31 +30,25 @@ internal sealed class RollingCluster : IAsyncDisposable
         "datanode-1", "proxy-1", "proxy-2",
     ];
 
-    public string Coordinators => $"{AddressOf("coordinator-1")},{AddressOf("coordinator-2")}";
-
     private string Logs => string.Join('\n', _nodes.SelectMany(node => node.Log.Split('\n').TakeLast(200).Prepend($"{node.Name}:")));
 
-    public string AddressOf(string node) => _specs[node].Address;
-
-    public string LogOf(string node) => Find(node).Log;
-
     /// <summary>For a run whose standard input is not held open.</summary>
-    public string[] Command(string node, string executable, string[] settings) =>
-        [.. _specs[node].On(executable, settings).Command.Where(argument => argument != "--exit-on-stdin-close")];
+    public string[] Command(string node, string[] settings) =>
+        [.. _specs[node].With(settings).Command.Where(argument => argument != "--exit-on-stdin-close")];
 
-    public async Task StartAsync(string executable, params string[] settings)
+    public async Task StartAsync(params string[] settings)
     {
-        await LaunchAsync("coordinator-1", executable, settings);
-        await Task.WhenAll([.. Nodes.Except(["coordinator-1"]).Select(node => LaunchAsync(node, executable, settings))]);
+        await LaunchAsync("coordinator-1", settings);
+        await Task.WhenAll([.. Nodes.Except(["coordinator-1"]).Select(node => LaunchAsync(node, settings))]);
         await _workload.StartAsync();
         await ProgressAsync("start", includesUsers: true);
     }
 
     /// <summary>Stops the node with SIGTERM and starts it again under load. Every client must then succeed.</summary>
-    public async Task RestartAsync(string node, string executable, params string[] settings)
+    public async Task RestartAsync(string node, params string[] settings)
     {
         await StopAsync(node);
-        await LaunchAsync(node, executable, settings);
+        await LaunchAsync(node, settings);
         await ProgressAsync(node, includesUsers: node == Nodes[^1]);
     }
 
@@ -72,9 +66,6 @@ internal sealed class RollingCluster : IAsyncDisposable
 
     public Task FlushAsync() => _workload.FlushAsync();
 
-    public Task WaitForLogAsync(string text, params string[] nodes) => WaitAsync(nodes, ClusterNode.ReadyTimeMax,
-        () => nodes.Any(node => LogOf(node).Contains(text, StringComparison.Ordinal)) ? [] : [$"'{text}' in the log"]);
-
     public async ValueTask DisposeAsync()
     {
         await _workload.DisposeAsync();
@@ -84,13 +75,13 @@ internal sealed class RollingCluster : IAsyncDisposable
 
     private ClusterNode Find(string name) => _nodes.Single(node => node.Name == name);
 
-    private Task LaunchAsync(string name, string executable, string[] settings)
+    private Task LaunchAsync(string name, string[] settings)
     {
-        var (node, earlier) = (Find(name), LogOf(name).Length);
-        node.Spec = _specs[name].On(executable, settings);
+        var (node, earlier) = (Find(name), Find(name).Log.Length);
+        node.Spec = _specs[name].With(settings);
         node.Start();
 
-        // Read from the log, because the health check differs between releases.
+        // Read from the log, because a standby coordinator is not ready.
         string[] signs = [node.Role == "logstore" ? "is up at" : "MiniMilvus is ready", "standing by"];
         return WaitAsync([name], ClusterNode.ReadyTimeMax, () => signs.Any(node.Log[earlier..].Contains) ? [] : [$"{name} to be ready"]);
     }

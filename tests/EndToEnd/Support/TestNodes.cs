@@ -5,7 +5,7 @@ using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 
-/// <summary>The nodes of the chaos and upgrade tests.</summary>
+/// <summary>The nodes of the chaos and restart tests.</summary>
 internal static class TestNodes
 {
     /// <summary>The nodes of <c>minimilvus cluster up</c>, with logins and three log stores. Their commands lack the server.</summary>
@@ -19,18 +19,12 @@ internal static class TestNodes
         return new ClusterLayout(options, server: [], settings) { Etcd = service, S3 = service }.Build();
     }
 
-    /// <summary>Runs as in production. The rehearsal of an earlier release is not under test, so only long runs pay for it.</summary>
-    public static NodeSpec On(this NodeSpec node, string server, params string[] settings) => node with
+    /// <summary>Runs the server under test as in production.</summary>
+    public static NodeSpec With(this NodeSpec node, string[] settings) => node with
     {
-        Command = [.. ServerProgram.Command(server), .. node.Command, .. settings],
-        Environment = new Dictionary<string, string>(node.Environment)
-        {
-            ["MINIMILVUS_POISON"] = "0",
-            ["MINIMILVUS_REHEARSE"] = server == ServerProcess.Executable || Tools.IsLong ? "1" : "0",
-        },
+        Command = [.. ServerProgram.Command(ServerProcess.Executable), .. node.Command, .. settings],
+        Environment = new Dictionary<string, string>(node.Environment) { ["MINIMILVUS_POISON"] = "0", ["MINIMILVUS_REHEARSE"] = "1" },
     };
-
-    public static bool IsCurrentRelease(this ClusterNode node) => node.Spec.Command.Contains(Path.GetFullPath(ServerProcess.Executable));
 
     public static Uri Address(this ClusterNode node) => new($"http://{node.Spec.Address}");
 
@@ -38,8 +32,6 @@ internal static class TestNodes
     public static Target TargetOf(List<ClusterNode> nodes) => new([.. nodes.Where(n => n.Role == "proxy").Select(Address)])
     {
         Login = ClusterWorkload.Root,
-        ProcessAt = proxy => nodes.Single(n => n.Address() == proxy) is var node && node.IsCurrentRelease()
-            ? $"{node.Name}#{node.Starts}"
-            : null,
+        ProcessAt = proxy => nodes.Where(node => node.Address() == proxy).Select(node => $"{node.Name}#{node.Starts}").Single(),
     };
 }

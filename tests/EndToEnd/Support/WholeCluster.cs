@@ -1,5 +1,5 @@
 namespace MiniMilvus.EndToEnd;
 
-/// <summary>Tests that start a dozen processes or build a release run alone, so that they do not starve the others.</summary>
+/// <summary>Tests that start a dozen processes run alone, so that they do not starve the others.</summary>
 [CollectionDefinition(nameof(WholeCluster), DisableParallelization = true)]
-public sealed class WholeCluster : ICollectionFixture<ReleaseBuilds>;
+public sealed class WholeCluster;
