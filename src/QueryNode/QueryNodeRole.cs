@@ -278,12 +278,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         if (filter.Expression is not { } parsed)
         {
-            return filter switch
-            {
-                { IsNone: true } => null,
-                { Encoded: { } encoded } => CompileEncoded(encoded, schema),
-                _ => CompileText(filter.Text, schema),
-            };
+            return filter.IsNone ? null : CompileEncoded(filter.Encoded, schema);
         }
 
         // Several nodes in one process may share a filter, and each has its own metrics.
@@ -300,13 +295,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         return encoded.Length > PlanCache<CompiledFilter>.KeyLengthMax
             ? Decode()
-            : _filters.GetOrParse(schema, ["encoded", Encoding.Latin1.GetString(encoded)], Decode);
+            : _filters.GetOrParse(schema, [Encoding.Latin1.GetString(encoded)], Decode);
 
         CompiledFilter Decode() => CompiledFilter.Of(FilterDecoder.Decode(encoded, schema), _metrics.RowsScanned.Add);
     }
-
-    private CompiledFilter? CompileText(string text, CollectionSchema schema) =>
-        _filters.GetOrParse(schema, [text], () => CompiledFilter.Of(text, schema, _metrics.RowsScanned.Add));
 
     /// <summary>
     /// Waits for the guarantee and takes the snapshots. If compaction may have purged rows visible at the read timestamp, the read retries

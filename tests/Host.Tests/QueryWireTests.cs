@@ -1,3 +1,4 @@
+using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Transport;
@@ -23,16 +24,24 @@ public sealed class QueryWireTests
     }
 
     [Fact]
-    public void Order_and_its_confirmation_survive_the_wire()
+    public void Order_survives_the_wire()
     {
         var wire = QueryWire.ToWire(new RetrieveRequest { Collection = default, Channels = [], Point = ReadPoint.AtLeast(default) });
         wire.Order.Add([new() { Field = 101, IsDescending = true }, new() { Field = 102, NullsFirst = true }]);
         Assert.Equal(wire, QueryWire.ToWire(QueryWire.FromWire(wire)));
+    }
 
-        var response = QueryWire.ToWire(new RetrieveResult([], 0, default));
-        Assert.False(response.IsOrdered);
-        response.IsOrdered = true;
-        Assert.Equal(response, QueryWire.ToWire(QueryWire.FromWire(response)));
+    [Theory, InlineData(true), InlineData(false)]
+    public void Filter_or_its_absence_survives_the_wire(bool hasFilter)
+    {
+        var filter = ReadFilter.Of(hasFilter ? new ConstantFilter(false) : null);
+        var search = QueryWire.FromWire(new Contracts.Internal.Query.SearchRequest()) with { Where = filter };
+        var query = QueryWire.FromWire(new Contracts.Internal.Query.RetrieveRequest()) with { Where = filter };
+
+        ReadFilter[] received = [QueryWire.FromWire(QueryWire.ToWire(search)).Where, QueryWire.FromWire(QueryWire.ToWire(query)).Where];
+
+        Assert.Equal([filter, filter], received);
+        Assert.Equal([!hasFilter, !hasFilter], received.Select(each => each.IsNone));
     }
 
     [Fact]

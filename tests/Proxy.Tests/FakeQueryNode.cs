@@ -23,9 +23,6 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
     /// <summary>Each insert is a segment. Changing this renames them all, as a compaction does.</summary>
     public long FirstSegment { get; set; }
 
-    /// <summary>False for a node of an older release.</summary>
-    public bool KnowsOrder { get; set; } = true;
-
     public CorpusStatistics Statistics { get; set; } = new(0, 0, []) { Weights = default };
 
     /// <summary>Makes searches approximate: whether a search misses the row with this key.</summary>
@@ -41,7 +38,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
     {
         Searches.Add(request);
         await BeforeAnswer(ct);
-        var rows = Rows(request.Collection, request.Channels, request.Partitions, request.Filter);
+        var rows = Rows(request.Collection, request.Channels, request.Partitions, request.Where.Expression);
         rows.RemoveAll(r => Misses(request, r.Batch.KeyAt(r.Row)));
         var counts = ImmutableArray.CreateBuilder<int>();
         var hits = new List<(RowBatch Batch, int Row, float Score)>();
@@ -74,7 +71,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         Retrieves.Add(request);
         await BeforeAnswer(ct);
         var rows = Rows(
-            request.Collection, request.Channels, request.Partitions, request.Filter).OrderBy(r => r.Batch.KeyAt(r.Row)).ToList();
+            request.Collection, request.Channels, request.Partitions, request.Where.Expression).OrderBy(r => r.Batch.KeyAt(r.Row)).ToList();
         rows.RemoveAll(r => !request.Addresses.IsEmpty && !request.Addresses.Contains(new(new(SegmentOf(r.Batch)), r.Row)));
         var snapshot = Timestamp.Later(request.Point.Timestamp, new Timestamp(7));
         if (request.CountOnly)
@@ -83,7 +80,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         }
 
         var schema = collections(request.Collection).Schema;
-        var order = KnowsOrder ? request.Order : null;
+        var order = request.Order;
         if (order is not null)
         {
             var sorted = order.Sort([.. order.Fields.Select(f => Column(schema, f, rows))], Enumerable.Range(0, rows.Count), ct);
@@ -91,10 +88,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         }
 
         var window = rows.Skip((int)request.Offset).Take((int)(request.Limit ?? int.MaxValue)).ToList();
-        return new RetrieveResult([.. request.OutputFields.Select(f => Column(schema, f, window))], window.Count, snapshot)
-        {
-            IsOrdered = order is not null,
-        };
+        return new RetrieveResult([.. request.OutputFields.Select(f => Column(schema, f, window))], window.Count, snapshot);
     }
 
     /// <summary>Up to where the node has applied the log; a later guarantee is reached at once.</summary>
@@ -120,9 +114,9 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
     }
 
     private List<(RowBatch Batch, int Row)> Rows(
-        CollectionId collection, ImmutableArray<VChannel> channels, ImmutableArray<PartitionId> partitions, string filter)
+        CollectionId collection, ImmutableArray<VChannel> channels, ImmutableArray<PartitionId> partitions, FilterExpression? parsed)
     {
-        var (schema, known) = (collections(collection).Schema, collections(collection).Partitions.Select(p => p.Id).ToHashSet());
+        var known = collections(collection).Partitions.Select(p => p.Id).ToHashSet();
         var passing = new Dictionary<RowBatch, ulong[]>();
         var rows = new List<(RowBatch Batch, int Row)>();
         foreach (var (channel, messages, _) in log.Appends)
@@ -148,7 +142,6 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
             }
         }
 
-        var parsed = FilterExpression.ParseWritten(filter, schema);
         return parsed is null ? rows : rows.Where(r => Passes(r.Batch, r.Row)).ToList();
 
         bool Passes(RowBatch batch, int row)

@@ -44,12 +44,8 @@ public sealed class OrderTests
             result.FieldsData.Single(f => f.FieldName == "vector").Vectors.FloatVector.Data.Where((_, i) => i % 2 == 1));
     }
 
-    [Theory]
-    [InlineData(false, true, 1)]
-    [InlineData(false, false, 2)]
-    [InlineData(true, true, 3)]
-    [InlineData(true, false, 6)]
-    public async Task Window_is_the_same_on_several_nodes_and_on_nodes_that_ignore_the_order(bool isSplit, bool knowsOrder, int reads)
+    [Theory, InlineData(false, 1), InlineData(true, 3)]
+    public async Task Window_is_the_same_on_several_nodes(bool isSplit, int reads)
     {
         var options = new ProxyOptions { UnlimitedRowsMax = 5 };
         await using var world = new Harness(options, isSplit ? harness => new NodePerShard(harness.Node) : null);
@@ -59,7 +55,6 @@ public sealed class OrderTests
             Ints("n", DataType.Int32, [.. ids.Select(id => id % 7)]));
         Ok((await world.Service.Insert(rows, world.Call())).Status);
 
-        world.Node.KnowsOrder = knowsOrder;
         world.Node.Retrieves.Clear();
         var request = QueryOf("c", "");
         request.QueryParams.Add([Pair("order_by_fields", "n:desc"), Pair("limit", "4"), Pair("offset", "3")]);

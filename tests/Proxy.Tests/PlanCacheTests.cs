@@ -73,13 +73,13 @@ public sealed class PlanCacheTests
         request.SearchParams[0].Value = "7";
         Assert.Equal(7, (await RepeatAsync(world, request)).TopK);
         request.SearchParams.Add(Pair("timezone", "Asia/Tokyo"));
-        Assert.NotEqual(inUtc.Filter, (await RepeatAsync(world, request)).Filter);
+        Assert.NotEqual(inUtc.Where, (await RepeatAsync(world, request)).Where);
 
         request.Dsl = "id == {id}";
         foreach (var id in new[] { 41, 42 })
         {
             request.ExprTemplateValues["id"] = new TemplateValue { Int64Val = id };
-            Assert.Contains($"{id}", (await RepeatAsync(world, request)).Filter, StringComparison.Ordinal);
+            Assert.Contains($"{id}", (await RepeatAsync(world, request)).Where.Expression!.ToText(), StringComparison.Ordinal);
         }
     }
 
@@ -111,7 +111,7 @@ public sealed class PlanCacheTests
         var note = VarChar("note", nullable: true).ToByteString();
         Ok(await world.Service.AddCollectionField(new() { CollectionName = "c", Schema = note }, world.Call()));
         var asField = await RepeatAsync(world, request);
-        Assert.NotEqual(asDynamicKey.Filter, asField.Filter);
+        Assert.NotEqual(asDynamicKey.Where, asField.Where);
         Assert.NotEqual(asDynamicKey.OutputFields[0], asField.OutputFields[0]);
 
         var isolation = Pair("partitionkey.isolation", "true");

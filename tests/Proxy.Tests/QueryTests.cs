@@ -153,7 +153,7 @@ public sealed class QueryTests
         Assert.True(read.Point.Timestamp > before);
         Assert.Equal(Core.Query.ReadPoint.Exactly(read.Point.Timestamp), world.Node.Retrieves[1].Point); // The rows of its keys.
         Assert.Equal(read.Point.Timestamp, world.Log.Bodies.OfType<DeleteBody>().Single().MatchedAt); // the fake answers at its guarantee
-        Assert.Contains("'a'", read.Filter.Replace('"', '\''), StringComparison.Ordinal);
+        Assert.Contains("'a'", read.Where.Expression!.ToText().Replace('"', '\''), StringComparison.Ordinal);
         Assert.True(result.Timestamp > 0);
         Assert.Equal(IDs.IdFieldOneofCase.StrId, result.IDs.IdFieldCase);
     }

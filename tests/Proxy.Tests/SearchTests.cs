@@ -117,7 +117,7 @@ public sealed class SearchTests
         Assert.Equal(
             (5, 99, 0.2f, 0.9f, true),
             (sent.TopK, sent.Options.Ef, sent.Options.Radius, sent.Options.RangeFilter, sent.Options.IgnoreGrowing));
-        Assert.Contains("[1, 2, 3, 4, 5]", sent.Filter, StringComparison.Ordinal);
+        Assert.Contains("[1, 2, 3, 4, 5]", sent.Where.Expression!.ToText(), StringComparison.Ordinal);
         Assert.Equal([2L], result.Results.Topks);
         Assert.All(result.Results.Scores, s => Assert.Equal(MathF.Round(s, 2), s));
     }
@@ -132,7 +132,7 @@ public sealed class SearchTests
         var list = new JSONArray { Data = { ByteString.CopyFromUtf8("1234567890123456789"), ByteString.CopyFromUtf8("\"x\"") } };
         request.ExprTemplateValues["list"] = new TemplateValue { ArrayVal = new TemplateArrayValue { JsonData = list } };
         Ok((await world.Service.Search(request, world.Call())).Status);
-        Assert.Contains("[1234567890123456789, 'x']", Assert.Single(world.Node.Searches).Filter, StringComparison.Ordinal);
+        Assert.Contains("[1234567890123456789, 'x']", Assert.Single(world.Node.Searches).Where.Expression!.ToText(), StringComparison.Ordinal);
     }
 
     [Theory]

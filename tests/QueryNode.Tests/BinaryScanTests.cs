@@ -46,7 +46,7 @@ public sealed class BinaryScanTests
                     Metric = metric,
                     QueryCount = 1,
                     ByteQueries = [query],
-                    Filter = divisor == 1 ? request.Filter : $"id % {divisor} == 0",
+                    Where = World.Where(divisor == 1 ? "" : $"id % {divisor} == 0"),
                     Options = new() { Radius = radius, RangeFilter = rangeFilter },
                 });
                 Assert.Equal(expected.Take(k), World.Keys(found.Keys).Zip(found.Scores));

@@ -26,7 +26,7 @@ public sealed class ByteVectorTests
         Assert.Equal([2, 1], World.Keys(found.Keys)); // 3 and 4 have nothing in common with the query.
         Assert.Equal([12f, 6f], found.Scores.ToArray());
         Assert.Equal([2], World.Keys((await SearchAsync(world, 1, r => r)).Keys));
-        Assert.Equal([1], World.Keys((await SearchAsync(world, 10, r => r with { Filter = "id != 2" })).Keys));
+        Assert.Equal([1], World.Keys((await SearchAsync(world, 10, r => r with { Where = World.Where("id != 2") })).Keys));
         Assert.Equal([2, 1], World.Keys((await SearchAsync(world, 10,
             r => r with { Options = new() { Radius = 2, RangeFilter = 12 } })).Keys));
         Assert.Equal([2], World.Keys((await SearchAsync(world, 10, r => r with { Options = new() { Radius = 6 } })).Keys));
@@ -55,7 +55,7 @@ public sealed class ByteVectorTests
         var rarity = Math.Log(1 + ((4 - 2 + 0.5) / (2 + 0.5)));
         double Expected(double count, double length) => rarity * count * 3 / (count + (2 * (0.5 + (0.5 * length / 2))));
         Assert.Equal([(float)Expected(2, 3), (float)Expected(1, 2)], found.Scores.ToArray());
-        found = await SearchAsync(world, 10, r => r with { Metric = MetricType.BM25, ByteQueries = [Sparse((7, 1))], Filter = "id == 2" });
+        found = await SearchAsync(world, 10, r => r with { Metric = MetricType.BM25, ByteQueries = [Sparse((7, 1))], Where = World.Where("id == 2") });
         Assert.Equal([(float)Expected(1, 2)], found.Scores.ToArray());
         found = await SearchAsync(world, 10, r => r with { Metric = MetricType.BM25, ByteQueries = [Sparse((1, 1))] });
         Assert.Equal(4, World.Keys(found.Keys)[0]);

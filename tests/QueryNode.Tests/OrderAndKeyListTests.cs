@@ -71,7 +71,6 @@ public sealed class OrderAndKeyListTests
             }
 
             var found = await QueryAsync(filter, r => r with { Order = new RowOrder([.. terms]), Offset = offset, Limit = limit });
-            Assert.True(found.IsOrdered);
             Assert.Equal(expected.ThenBy(n => _keys[n]).Skip(offset).Take(limit), NumbersOf(found));
         }
     }
@@ -148,17 +147,6 @@ public sealed class OrderAndKeyListTests
             index.Mark([key], rows, default);
             Assert.Equal(stored.Select(other => other == key), Enumerable.Range(0, stored.Length).Select(rows.Get));
         }
-    }
-
-    [Fact]
-    public void Parsed_filter_is_not_written_as_text_until_it_is_sent()
-    {
-        Load(isText: false, hasDefaults: false, distinctKeys: 10);
-        var parsed = FilterExpression.Parse("n>1", _schema);
-        var request = NewRequest() with { Where = ReadFilter.Of(parsed) };
-        Assert.Same(parsed, (request with { Limit = 1 }).Where.Expression);
-        Assert.Equal("n > 1", request.Filter);
-        Assert.Null((request with { Filter = "n > 2" }).Where.Expression);
     }
 
     private static IEnumerable<int> NumbersOf(RetrieveResult result) => World.Keys(result.Columns[0]).Select(n => (int)n);
@@ -260,7 +248,7 @@ public sealed class OrderAndKeyListTests
     private ReadView ViewOf(string filter)
     {
         using var empty = ReadView.Of(
-            [], [], false, ReadPoint.Exactly(new(20)), _schema, CompiledFilter.Of(filter, _schema, n => _scanned += n));
+            [], [], false, ReadPoint.Exactly(new(20)), _schema, World.Compile(filter, _schema, n => _scanned += n));
         return empty.Over(_segments);
     }
 

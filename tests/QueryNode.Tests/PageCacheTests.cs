@@ -18,7 +18,7 @@ public sealed class PageCacheTests
     {
         ["user"] = r => r with { Options = r.Options with { User = "other" } },
         ["vector"] = r => r with { Queries = World.VectorOf(-6) },
-        ["filter"] = r => r with { Filter = "age < 50" },
+        ["filter"] = r => r with { Where = World.Where("age < 50") },
         ["metric"] = r => r with { Metric = MetricType.IP },
         ["radius"] = r => r with { Options = r.Options with { Radius = 3 } },
         ["partition"] = r => r with { Partitions = [World.Partition] },
@@ -39,7 +39,7 @@ public sealed class PageCacheTests
         var (found, scans) = (new List<long>(), 0);
         for (SearchPlace? after = null; found.Count < expected.Count;)
         {
-            var page = await PageAsync(world, after, r => r with { Filter = filter });
+            var page = await PageAsync(world, after, r => r with { Where = World.Where(filter) });
             found.AddRange(World.Keys(page.Keys));
             scans += page.Cost.DistancesComputed > 0 ? 1 : 0;
             after = EndOf(page);
@@ -69,7 +69,7 @@ public sealed class PageCacheTests
     public async Task First_page_looks_ahead_only_if_that_is_cheap_beside_its_scan(string filter, int size, bool looksAhead)
     {
         await using var world = await FilledAsync();
-        SearchRequest Sized(SearchRequest request) => request with { TopK = size, Filter = filter };
+        SearchRequest Sized(SearchRequest request) => request with { TopK = size, Where = World.Where(filter) };
         var second = await PageAsync(world, EndOf(await PageAsync(world, after: null, Sized)), Sized);
         Assert.Equal(looksAhead, second.Cost.DistancesComputed == 0);
     }
@@ -84,13 +84,14 @@ public sealed class PageCacheTests
         string[] filters = ["id % 2 == 0", "id % 2 == 1", $"id in [{string.Join(',', Enumerable.Range(100, 500))}]"];
         foreach (var filter in filters.SelectMany(text => Enumerable.Repeat(text, 3))) // The third use finds a compiled filter.
         {
-            var expected = World.Keys((await PageAsync(world, after, r => r with { Filter = filter })).Keys);
+            var parsed = ReadFilter.Of(FilterExpression.Parse(filter, World.Schema));
+            var expected = World.Keys((await PageAsync(world, after, r => s_differences["user"](r) with { Where = parsed })).Keys);
             Assert.Equal(Size, expected.Count);
             Assert.Equal(expected, World.Keys((await PageAsync(world, after, Encoded(filter))).Keys));
         }
 
         static Func<SearchRequest, SearchRequest> Encoded(string text) =>
-            request => request with { Where = new ReadFilter(FilterEncoder.Encode(FilterExpression.Parse(text, World.Schema)!)) };
+            request => request with { Where = World.Where(text) };
     }
 
     [Fact]

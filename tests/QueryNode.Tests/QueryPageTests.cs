@@ -131,7 +131,7 @@ public sealed class QueryPageTests
         var key = World.Schema.PrimaryKey with { Type = segments[0].KeyOf(0).Text is null ? DataType.Int64 : DataType.VarChar };
         var schema = new CollectionSchema { Name = "c", Fields = [key, new() { Id = World.Age, Name = "n", Type = DataType.Int64 }] };
         using var empty = ReadView.Of(
-            [], [], false, ReadPoint.Exactly(new(20)), schema, CompiledFilter.Of(filter, schema, n => _scanned += n));
+            [], [], false, ReadPoint.Exactly(new(20)), schema, World.Compile(filter, schema, n => _scanned += n));
         using var view = empty.Over([.. segments]);
         var request = new RetrieveRequest
         {

@@ -69,7 +69,7 @@ public sealed class ValueIndexTests
         bool IsShort()
         {
             using var view = ReadView.Of(
-                [shard], [], false, ReadPoint.Exactly(new(99)), World.Schema, CompiledFilter.Of("age == 42", World.Schema));
+                [shard], [], false, ReadPoint.Exactly(new(99)), World.Schema, World.Compile("age == 42", World.Schema));
             return view.IsShort;
         }
     }

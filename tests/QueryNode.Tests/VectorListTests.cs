@@ -28,7 +28,7 @@ public sealed class VectorListTests
         found = await SearchAsync(world, MetricType.MaxSimL2, [1, 0, 0, 1]);
         Assert.Equal([1, 2, 4], World.Keys(found.Keys));
         Assert.Equal([0f, 0 + 2, 4 + 2], found.Scores.ToArray()); // 2 by its nearer row.
-        found = await SearchAsync(world, MetricType.MaxSimIP, [1, 0, 0, 1], r => r with { Filter = "id == 1" });
+        found = await SearchAsync(world, MetricType.MaxSimIP, [1, 0, 0, 1], r => r with { Where = World.Where("id == 1") });
         Assert.Equal([1], World.Keys(found.Keys));
         found = await SearchAsync(world, MetricType.MaxSimIP, [1, 0, 0, 1],
             r => r with { Options = new() { Radius = 0, RangeFilter = 2 } });
@@ -71,7 +71,7 @@ public sealed class VectorListTests
         {
             var found = await SearchAsync(
                 world, MetricType.MaxSimCosine, [i, 0.1f, 0.3f, i],
-                    r => r with { Filter = $"id == {i}", Options = new() { Radius = 0, RangeFilter = 2 } });
+                    r => r with { Where = World.Where($"id == {i}"), Options = new() { Radius = 0, RangeFilter = 2 } });
             Assert.Equal([i], World.Keys(found.Keys));
         }
     }

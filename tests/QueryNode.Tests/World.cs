@@ -4,6 +4,7 @@ using System.Text;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Query;
@@ -14,6 +15,7 @@ using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Vectors;
+using MiniMilvus.QueryNode.Search;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
@@ -144,6 +146,7 @@ internal sealed class World : IAsyncDisposable
     /// <summary>The node's picture of the catalog shows it only when the node asks for the newest.</summary>
     public async Task PutUnseenAsync(CollectionRecord record)
     {
+        Record = record;
         _seen.Delay();
         await _meta.TransactAsync([], [new MetaOperation.Put(CatalogKeys.Collection(record.Id), CatalogCodec.Encode(record))], default);
     }
@@ -333,7 +336,7 @@ internal sealed class World : IAsyncDisposable
         var request = new SearchRequest
         {
             Collection = Collection, Channels = Channels, VectorField = Vector, Metric = MetricType.L2, TopK = k, Queries = query,
-                QueryCount = query.Length / Dim, Filter = filter,
+                QueryCount = query.Length / Dim, Where = Where(filter, Record.Schema),
             Point = ReadPoint.AtLeast(new Timestamp(absolute ? guarantee : Base + guarantee)), OutputFields = [Id, Age],
         };
         return await (node ?? Node).SearchAsync(change?.Invoke(request) ?? request, default);
@@ -351,11 +354,19 @@ internal sealed class World : IAsyncDisposable
     {
         var request = new RetrieveRequest
         {
-            Collection = Collection, Channels = Channels, Filter = filter, Point = ReadPoint.AtLeast(new Timestamp(Base + guarantee)),
+            Collection = Collection, Channels = Channels, Where = Where(filter, Record.Schema),
+            Point = ReadPoint.AtLeast(new Timestamp(Base + guarantee)),
             OutputFields = [Id, Age, Vector, Meta]
         };
         return await (node ?? Node).RetrieveAsync(change?.Invoke(request) ?? request, default);
     }
+
+    /// <summary>A filter as it arrives from a proxy in another process.</summary>
+    internal static ReadFilter Where(string text, CollectionSchema? schema = null) =>
+        new(ReadFilter.Of(FilterExpression.Parse(text, schema ?? Schema)).Encoded);
+
+    internal static CompiledFilter? Compile(string text, CollectionSchema schema, Action<long>? onScanned = null) =>
+        FilterExpression.Parse(text, schema) is { } parsed ? CompiledFilter.Of(parsed, onScanned) : null;
 
     public static IReadOnlyList<long> Keys(Column column) => ((ScalarColumn<long>)column).Values.ToArray();
 

@@ -45,7 +45,7 @@ internal sealed partial class FilterBinder
         }
 
         var text = AsText(arguments[1], "a geometry in WKT");
-        var shape = isWritten ? text : Literal(arguments[1].Position, l => l.NormalizeGeometry(text));
+        var shape = Literal(arguments[1].Position, l => l.NormalizeGeometry(text));
         if (predicate != SpatialPredicate.DWithin)
         {
             return new SpatialFilter(field, predicate, shape);
@@ -86,7 +86,6 @@ internal sealed partial class FilterBinder
     {
         FilterValueKind.Timestamp => FilterValue.Of(value.Int),
         FilterValueKind.Text => FilterValue.Of(Literal(position, l => l.ParseTimestamp(value.Text))),
-        FilterValueKind.Int when isWritten => value,
         _ => throw lexer.Error(position, "expected a timestamp such as ISO '2025-05-01T00:00:00Z'", value.ToString()),
     };
 

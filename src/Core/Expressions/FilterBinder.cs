@@ -10,10 +10,8 @@ namespace MiniMilvus.Core.Expressions;
 
 /// <summary>Builds nodes: binds names to fields, fills templates in, folds constants, and refuses what the types do not allow.</summary>
 internal sealed partial class FilterBinder(
-    FilterLexer lexer, CollectionSchema schema, IReadOnlyDictionary<string, object>? templates, IFilterLiterals? literals, bool isWritten)
+    FilterLexer lexer, CollectionSchema schema, IReadOnlyDictionary<string, object>? templates, IFilterLiterals? literals)
 {
-    public bool IsWritten => isWritten;
-
     private readonly HashSet<string> _usedTemplates = [];
     private long _repeatedLength;
 

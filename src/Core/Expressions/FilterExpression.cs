@@ -39,15 +39,8 @@ public abstract record FilterExpression
     public static FilterExpression? Parse(
         string text, CollectionSchema schema, IReadOnlyDictionary<string, object>? templates, IFilterLiterals? literals) =>
         text.Length <= TextLengthMax
-            ? FilterParser.Parse(text, schema, templates, literals, isWritten: false)
+            ? FilterParser.Parse(text, schema, templates, literals)
             : throw MiniMilvusException.Invalid($"filter: expected at most {TextLengthMax} characters, found {text.Length}");
-
-    /// <summary>
-    /// Parses what <see cref="ToText"/> wrote. It may exceed the length limit because templates are expanded, its
-    /// timestamps are integers, and its geometries are not validated again.
-    /// </summary>
-    public static FilterExpression? ParseWritten(string text, CollectionSchema schema) =>
-        FilterParser.Parse(text, schema, null, null, isWritten: true);
 
     /// <summary>
     /// The primary keys when the filter is exactly <c>pk == constant</c> or <c>pk in [constants]</c>, each once, in the order given; else
@@ -56,7 +49,7 @@ public abstract record FilterExpression
     public static ImmutableArray<PrimaryKey>? TryGetPrimaryKeys(FilterExpression? filter, CollectionSchema schema) =>
         PrimaryKeyFilter.TryGet(filter, schema);
 
-    /// <summary>A text that <see cref="ParseWritten"/> turns into an equivalent tree.</summary>
+    /// <summary>A canonical text of the filter. Stored receipts contain its hash, so it must not change.</summary>
     public string ToText() => FilterWriter.Write(this);
 }
 

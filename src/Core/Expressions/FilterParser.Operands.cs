@@ -103,9 +103,6 @@ internal sealed partial class FilterParser
             case FilterTokenKind.Template:
                 Advance();
                 return Constant(token, _binder.TemplateValue(token));
-            case FilterTokenKind.Name when _binder.IsWritten && token.Text == StringToDoubleOperand.Function && _lexer.Peek().Is("("):
-                Advance();
-                return new FilterNode(token.Position, null, new StringToDoubleOperand(_binder.AsJson(Primary())));
             case FilterTokenKind.Name:
                 return Nested(Name);
             case FilterTokenKind.Keyword when token.Text is "true" or "false":

@@ -23,9 +23,8 @@ internal sealed partial class FilterParser
 
     private FilterParser(FilterLexer lexer, FilterBinder binder) => (_lexer, _binder, _token) = (lexer, binder, lexer.Next());
 
-    /// <param name="isWritten">The text comes from <see cref="FilterWriter"/>.</param>
     public static FilterExpression? Parse(
-        string text, CollectionSchema schema, IReadOnlyDictionary<string, object>? templates, IFilterLiterals? literals, bool isWritten)
+        string text, CollectionSchema schema, IReadOnlyDictionary<string, object>? templates, IFilterLiterals? literals)
     {
         if (string.IsNullOrWhiteSpace(text))
         {
@@ -33,9 +32,8 @@ internal sealed partial class FilterParser
         }
 
         var lexer = new FilterLexer(text);
-        var parser = new FilterParser(lexer, new FilterBinder(lexer, schema, templates, literals, isWritten));
-        // The proxy may have put further conditions around a filter that was at the limit.
-        var root = parser.Flatten(parser._binder.AsFilter(parser.Condition()), FilterExpression.DepthMax + (isWritten ? 8 : 0));
+        var parser = new FilterParser(lexer, new FilterBinder(lexer, schema, templates, literals));
+        var root = parser.Flatten(parser._binder.AsFilter(parser.Condition()), FilterExpression.DepthMax);
         if (parser._token.Kind != FilterTokenKind.End)
         {
             throw parser.Unexpected("expected an operator or the end");

@@ -5,9 +5,7 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Core.Expressions;
 
-/// <summary>
-/// Renders a filter as text that parses to the same tree. Parentheses appear around every part that could be read otherwise.
-/// </summary>
+/// <summary>Renders a filter as text. Parentheses appear around every part that could be read otherwise.</summary>
 internal static class FilterWriter
 {
     public static string Write(FilterExpression filter)

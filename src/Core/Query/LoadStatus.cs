@@ -9,6 +9,6 @@ public sealed record LoadStatus(int ProgressPercent, ImmutableArray<LoadedSegmen
     /// <summary>Why it comes no further, when that does not seem to pass by itself.</summary>
     public MiniMilvusException? Failure { get; init; }
 
-    /// <summary>Null if the node loads eagerly (from a local folder, or in an older build): <see cref="ProgressPercent"/> counts.</summary>
+    /// <summary>Null if the node loads eagerly from a local folder: <see cref="ProgressPercent"/> counts.</summary>
     public PrewarmProgress? Prewarm { get; init; }
 }

@@ -58,7 +58,7 @@ internal sealed class ReadProfile
         }
     }
 
-    /// <param name="reported">The node's figures. Null if the call was cancelled, or the node is dead or of an earlier release.</param>
+    /// <param name="reported">The node's figures. Null if the call was cancelled, or the node is dead.</param>
     public void EndCall(long began, ReadTimes? reported)
     {
         lock (_gate)

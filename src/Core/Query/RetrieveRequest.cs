@@ -8,7 +8,6 @@ public sealed record RetrieveRequest : IReadRequest
     public required CollectionId Collection { get; init; }
     public required ImmutableArray<VChannel> Channels { get; init; }
     public ImmutableArray<PartitionId> Partitions { get; init; } = [];
-    public string Filter { get => Where.Text; init => Where = new ReadFilter(value); }
     internal ReadFilter Where { get; init; } = ReadFilter.None;
     public ImmutableArray<FieldId> OutputFields { get; init; } = [];
     /// <summary>Of the schema that the filter and the fields are from: a node that knows an older one asks for the newest first.</summary>

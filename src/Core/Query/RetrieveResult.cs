@@ -6,8 +6,4 @@ namespace MiniMilvus.Core.Query;
 
 /// <param name="Columns">The output fields, rows in the request's order, each key once (the newest row wins).</param>
 /// <param name="Count">Rows found; for a count, every visible row.</param>
-public sealed record RetrieveResult(ImmutableArray<Column> Columns, long Count, Timestamp Snapshot) : IReadResult
-{
-    /// <summary>Whether <see cref="RetrieveRequest.Order"/> was applied. An older query node ignores it.</summary>
-    internal bool IsOrdered { get; init; }
-}
+public sealed record RetrieveResult(ImmutableArray<Column> Columns, long Count, Timestamp Snapshot) : IReadResult;

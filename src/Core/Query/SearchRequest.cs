@@ -20,8 +20,6 @@ public sealed record SearchRequest : IReadRequest
     /// On a field of sparse or binary vectors or of lists of vectors: the queries as the column has them, instead of floats.
     /// </summary>
     public ImmutableArray<ReadOnlyMemory<byte>> ByteQueries { get; init; } = [];
-    /// <summary>The filter's text, checked by the proxy; "" = none.</summary>
-    public string Filter { get => Where.Text; init => Where = new ReadFilter(value); }
     internal ReadFilter Where { get; init; } = ReadFilter.None;
     /// <summary>Fields to return, in this order.</summary>
     public ImmutableArray<FieldId> OutputFields { get; init; } = [];

@@ -46,7 +46,7 @@ internal sealed class CollectionsVerb(
         foreach (var rows in incomplete.GroupBy(row => row.IsDenied))
         {
             var others = rows.Count() > 1 ? $" and {rows.Count() - 1} more" : "";
-            var reason = rows.Key ? "expected the privilege GetStatistics" : "the query node does not answer, or is of an earlier release";
+            var reason = rows.Key ? "expected the privilege GetStatistics" : "the query node does not answer";
             await errors.WriteLineAsync($"minimilvus: collection '{rows.First().Name}'{others}: {reason}");
         }
 

@@ -28,7 +28,7 @@ internal sealed class FaultCheck(HostOptions options, IClusterPeers peers)
             }
             catch (Exception e) when (e is MiniMilvusException or HttpRequestException or JsonException or OperationCanceledException)
             {
-                // Not a warning: an embedded database or an older server is healthy, but cannot answer.
+                // Not a warning: an embedded database is healthy, but cannot answer.
                 ct.ThrowIfCancellationRequested();
                 skipped(HealthFinding.Ok($"requests on node {node.NodeId}", $"not checked: {e.Message}; {CacheCheck.HowToReach(node)}"));
             }

@@ -47,12 +47,12 @@ internal sealed class Retriever(QueryFanOut reader)
                 Offset = isWhole ? request.Offset : 0,
                 Limit = isWhole ? request.Limit : request.Limit + request.Offset,
             };
-            return part.Order is null ? target.Node.RetrieveAsync(part, token) : RetrieveOrderedAsync(target.Node, part, token);
+            return target.Node.RetrieveAsync(part, token);
         }), ct);
         var merged = results switch
         {
             _ when request.CountOnly => new RetrieveResult([], results.Sum(r => r.Count), Earliest(results)),
-            [var only] when request.Order is null || only.IsOrdered => only,
+            [var only] => only,
             _ when request.Order is not null => MergeOrdered(collection, request, results, ct),
             _ => Merge(collection, request, results),
         };
@@ -101,13 +101,6 @@ internal sealed class Retriever(QueryFanOut reader)
         }
 
         return new RetrieveResult(Gather(request.OutputFields, results, picks), picks.Count, Earliest(results));
-    }
-
-    /// <summary>An older node ignores the order and returns the wrong window. It is asked for all matches, which the merge sorts.</summary>
-    private static async ValueTask<RetrieveResult> RetrieveOrderedAsync(IQueryNode node, RetrieveRequest request, CancellationToken ct)
-    {
-        var result = await node.RetrieveAsync(request, ct);
-        return result.IsOrdered ? result : await node.RetrieveAsync(request with { Order = null, Offset = 0, Limit = null }, ct);
     }
 
     private static RetrieveResult MergeOrdered(

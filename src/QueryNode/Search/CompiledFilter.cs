@@ -1,6 +1,5 @@
 using MiniMilvus.Analysis;
 using MiniMilvus.Core.Expressions;
-using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Filters;
 
 namespace MiniMilvus.QueryNode.Search;
@@ -9,10 +8,6 @@ namespace MiniMilvus.QueryNode.Search;
 /// <param name="OnScanned">Receives the number of rows that were tested without an index.</param>
 internal sealed record CompiledFilter(FilterExpression Expression, ColumnPredicate Predicate, Action<long>? OnScanned)
 {
-    /// <summary>Null if the text is blank.</summary>
-    public static CompiledFilter? Of(string text, CollectionSchema schema, Action<long>? onScanned = null) =>
-        FilterExpression.ParseWritten(text, schema) is { } parsed ? Of(parsed, onScanned) : null;
-
     public static CompiledFilter Of(FilterExpression parsed, Action<long>? onScanned)
     {
         var merged = Equalities.Merge(parsed);

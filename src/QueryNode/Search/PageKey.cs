@@ -18,7 +18,6 @@ internal sealed class PageKey : IEquatable<PageKey>
         writer.Write((int)request.Metric);
         WriteValues(request.Partitions.AsSpan());
         WriteValues<byte>(request.Where.Encoded);
-        WriteValues<char>(request.Where.Encoded is null ? request.Filter : "");
         WriteValues(request.Queries.Span);
         WriteValues(request.ByteQueries is [var query] ? query.Span : default);
         writer.Write(request.Channels.Length);

@@ -59,7 +59,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
 
         rows.RemoveRange(0, (int)Math.Min(request.Offset, rows.Count));
         var columns = await new OutputColumns(request.OutputFields, view, segments, node).ReadAsync(rows, request.PageBytes, ct);
-        return new RetrieveResult(columns, rows.Count, view.Earliest) { IsOrdered = request.Order is not null };
+        return new RetrieveResult(columns, rows.Count, view.Earliest);
     }
 
     private async Task<List<FoundRow>> FindInKeyOrderAsync(CancellationToken ct)

@@ -29,12 +29,6 @@ internal sealed class QueryNodeGrpcService(
             "Shard query", request.Collection, async ct => QueryWire.ToWire(await node.RetrieveAsync(QueryWire.FromWire(request), ct)),
             static (response, times) => response.Times = times, TimeSpan.Zero, context.CancellationToken);
 
-    public override Task<SearchResponse> SearchWhere(Contracts.Internal.Query.SearchRequest request, ServerCallContext context) =>
-        Search(request, context);
-
-    public override Task<RetrieveResponse> RetrieveWhere(Contracts.Internal.Query.RetrieveRequest request, ServerCallContext context) =>
-        Retrieve(request, context);
-
     public override Task<ReachResponse> Reach(ReachRequest request, ServerCallContext context) => ReadAsync(
         "Shard wait", request.Collection, async ct => new ReachResponse
         {

@@ -16,8 +16,7 @@ namespace MiniMilvus.Transport;
 /// <summary>Searches and their results on the wire between proxy and query node.</summary>
 internal static class QueryWire
 {
-    /// <param name="encodedFilter">Replaces the filter's text. Only a method that an older node lacks may carry it.</param>
-    public static Wire.SearchRequest ToWire(Core.Query.SearchRequest r, byte[]? encodedFilter = null)
+    public static Wire.SearchRequest ToWire(Core.Query.SearchRequest r)
     {
         var wire = new Wire.SearchRequest
         {
@@ -33,15 +32,7 @@ internal static class QueryWire
         wire.Partitions.AddRange(r.Partitions.Select(p => p.Value));
         wire.ByteQueries.AddRange(r.ByteQueries.Select(q => UnsafeByteOperations.UnsafeWrap(q)));
         wire.OutputFields.AddRange(r.OutputFields.Select(f => f.Value));
-        if (encodedFilter is null)
-        {
-            wire.Filter = r.Filter;
-        }
-        else
-        {
-            wire.EncodedFilter = UnsafeByteOperations.UnsafeWrap(encodedFilter);
-        }
-
+        wire.Filter = UnsafeByteOperations.UnsafeWrap(r.Where.Encoded);
         if (r.Options.Radius is { } radius)
         {
             wire.Radius = radius;
@@ -79,7 +70,7 @@ internal static class QueryWire
         Queries = Floats(r.Queries),
         QueryCount = r.QueryCount,
         ByteQueries = [.. r.ByteQueries.Select(q => q.Memory)],
-        Where = r.HasEncodedFilter ? new ReadFilter(r.EncodedFilter.ToByteArray()) : new ReadFilter(r.Filter),
+        Where = new ReadFilter(r.Filter.ToByteArray()),
         OutputFields = [.. r.OutputFields.Select(f => new FieldId(f))],
         SchemaVersion = r.SchemaVersion,
         Point = PointOf(r.Guarantee, r.Cut, r.IsExact),
@@ -128,8 +119,7 @@ internal static class QueryWire
         Statistics = FromWire(r.Statistics),
     };
 
-    /// <inheritdoc cref="ToWire(Core.Query.SearchRequest, byte[])"/>
-    public static Wire.RetrieveRequest ToWire(Core.Query.RetrieveRequest r, byte[]? encodedFilter = null)
+    public static Wire.RetrieveRequest ToWire(Core.Query.RetrieveRequest r)
     {
         var wire = new Wire.RetrieveRequest
         {
@@ -147,15 +137,7 @@ internal static class QueryWire
             wire.Order.Add(new OrderField { Field = term.Field.Value, IsDescending = term.IsDescending, NullsFirst = term.NullsFirst });
         }
 
-        if (encodedFilter is null)
-        {
-            wire.Filter = r.Filter;
-        }
-        else
-        {
-            wire.EncodedFilter = UnsafeByteOperations.UnsafeWrap(encodedFilter);
-        }
-
+        wire.Filter = UnsafeByteOperations.UnsafeWrap(r.Where.Encoded);
         if (r.Limit is { } limit)
         {
             wire.Limit = limit;
@@ -169,7 +151,7 @@ internal static class QueryWire
         Collection = new CollectionId(r.Collection),
         Channels = [.. r.Channels.Select(c => new VChannel(c))],
         Partitions = [.. r.Partitions.Select(p => new PartitionId(p))],
-        Where = r.HasEncodedFilter ? new ReadFilter(r.EncodedFilter.ToByteArray()) : new ReadFilter(r.Filter),
+        Where = new ReadFilter(r.Filter.ToByteArray()),
         OutputFields = [.. r.OutputFields.Select(f => new FieldId(f))],
         SchemaVersion = r.SchemaVersion,
         Point = PointOf(r.Guarantee, r.Cut, r.IsExact),
@@ -186,13 +168,13 @@ internal static class QueryWire
 
     public static RetrieveResponse ToWire(RetrieveResult r)
     {
-        var wire = new RetrieveResponse { Count = r.Count, Snapshot = r.Snapshot.Value, IsOrdered = r.IsOrdered };
+        var wire = new RetrieveResponse { Count = r.Count, Snapshot = r.Snapshot.Value };
         wire.Columns.AddRange(r.Columns.Select(Encode));
         return wire;
     }
 
     public static RetrieveResult FromWire(RetrieveResponse r) =>
-        new([.. r.Columns.Select(Decode)], r.Count, new Timestamp(r.Snapshot)) { IsOrdered = r.IsOrdered };
+        new([.. r.Columns.Select(Decode)], r.Count, new Timestamp(r.Snapshot));
 
     public static GetLoadStatusResponse ToWire(LoadStatus s)
     {

@@ -19,23 +19,11 @@ internal sealed class RemoteQueryNode(CallInvoker invoker) : IQueryNode, IGrowin
     /// <summary>Where results are reserved when they arrive, for the call that asked for them.</summary>
     public MessageRoom Room { get; init; } = MessageRoom.Unbounded;
 
-    public async ValueTask<SearchResult> SearchAsync(Core.Query.SearchRequest request, CancellationToken ct)
-    {
-        var response = request.Where.Encoded is { } filter
-            ? await TryReceiveAsync(_client.SearchWhereAsync(QueryWire.ToWire(request, filter), cancellationToken: ct), ct)
-            : null;
-        return QueryWire.FromWire(
-            response ?? await ReceiveAsync(_client.SearchAsync(QueryWire.ToWire(request), cancellationToken: ct), ct));
-    }
+    public async ValueTask<SearchResult> SearchAsync(Core.Query.SearchRequest request, CancellationToken ct) =>
+        QueryWire.FromWire(await ReceiveAsync(_client.SearchAsync(QueryWire.ToWire(request), cancellationToken: ct), ct));
 
-    public async ValueTask<RetrieveResult> RetrieveAsync(Core.Query.RetrieveRequest request, CancellationToken ct)
-    {
-        var response = request.Where.Encoded is { } filter
-            ? await TryReceiveAsync(_client.RetrieveWhereAsync(QueryWire.ToWire(request, filter), cancellationToken: ct), ct)
-            : null;
-        return QueryWire.FromWire(
-            response ?? await ReceiveAsync(_client.RetrieveAsync(QueryWire.ToWire(request), cancellationToken: ct), ct));
-    }
+    public async ValueTask<RetrieveResult> RetrieveAsync(Core.Query.RetrieveRequest request, CancellationToken ct) =>
+        QueryWire.FromWire(await ReceiveAsync(_client.RetrieveAsync(QueryWire.ToWire(request), cancellationToken: ct), ct));
 
     public async ValueTask<Timestamp> ReachAsync(
         CollectionId collection, ImmutableArray<VChannel> channels, Timestamp guarantee, CancellationToken ct)
@@ -85,20 +73,6 @@ internal sealed class RemoteQueryNode(CallInvoker invoker) : IQueryNode, IGrowin
         finally
         {
             profile?.EndCall(began, ReadTimesWire.FromWire(times));
-        }
-    }
-
-    /// <returns>Null if the node is of an older release. That is not remembered, because it is about to be upgraded.</returns>
-    private async ValueTask<T?> TryReceiveAsync<T>(AsyncUnaryCall<T> call, CancellationToken ct)
-        where T : class, IMessage
-    {
-        try
-        {
-            return await ReceiveAsync(call, ct);
-        }
-        catch (MiniMilvusException e) when (e.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
-        {
-            return null;
         }
     }
 

@@ -120,7 +120,7 @@ public sealed class FilterTests
     private static string Evaluate(string text, string[] shapes)
     {
         var templates = new Dictionary<string, object> { ["time"] = "2025-01-01T00:00:00", ["shape"] = s_shapes[2] };
-        if (FilterExpression.Parse(text, s_schema, templates, new FilterLiterals(s_zone))?.ToText() is not { } written)
+        if (FilterExpression.Parse(text, s_schema, templates, new FilterLiterals(s_zone)) is not { } filter)
         {
             return "";
         }
@@ -135,10 +135,10 @@ public sealed class FilterTests
             new JsonColumn(new FieldId(104), rows.Select(_ => (ReadOnlyMemory<byte>)"""{"a":[1,[2.5]],"b":"P"}"""u8.ToArray()).ToArray()),
         ];
         var words = new ulong[1];
-        var error = Record.Exception(
-            () => ColumnPredicate.Compile(FilterExpression.ParseWritten(written, s_schema)!).Evaluate(columns, shapes.Length, words));
-        Assert.True(error is null, $"accepted, but failed on the query node: {written}: {error}");
-        return $"{written}: {words[0]}";
+        var error = Record.Exception(() =>
+            ColumnPredicate.Compile(FilterDecoder.Decode(FilterEncoder.Encode(filter), s_schema)).Evaluate(columns, shapes.Length, words));
+        Assert.True(error is null, $"accepted, but failed on the query node: {filter.ToText()}: {error}");
+        return $"{filter.ToText()}: {words[0]}";
     }
 
     private static Subject Text(string name, string[] samples, Func<string, string> read) =>

@@ -95,7 +95,7 @@ public sealed class FilterLimitTests // (Q11)
         Assert.Same(batch.Find(s_field), batch.Find(s_field));
     }
 
-    private static FilterExpression Parse(string text) => FilterExpression.ParseWritten(text, RandomFilter.Schema)!;
+    private static FilterExpression Parse(string text) => PlainLiterals.Parse(text, RandomFilter.Schema);
 
     private static string Ring(int vertices, double step) =>
         $"({string.Concat(Enumerable.Range(0, vertices).Select(i => Invariant($"{Math.Cos(i * step)} {Math.Sin(i * step)}, ")))}1 0)";

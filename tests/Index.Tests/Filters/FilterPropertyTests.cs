@@ -101,9 +101,9 @@ public sealed class FilterPropertyTests
         return (RandomFilter.Next(random, random.Next(4)), rows, RandomFilter.Columns(rows));
     }
 
-    /// <summary>Written and parsed again, as on the way from a proxy to a query node.</summary>
+    /// <summary>Encoded and decoded, as on the way from a proxy to a query node.</summary>
     private static FilterExpression Parse(string text, CollectionSchema schema) =>
-        FilterExpression.ParseWritten(FilterExpression.ParseWritten(text, schema)!.ToText(), schema)!;
+        FilterDecoder.Decode(FilterEncoder.Encode(PlainLiterals.Parse(text, schema)), schema);
 
     /// <summary>Selects the rows without an index and with one, which must agree.</summary>
     internal static int[] Matching(string text, ImmutableArray<Column> columns, CollectionSchema? schema = null)

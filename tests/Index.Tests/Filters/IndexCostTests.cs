@@ -108,7 +108,7 @@ public sealed class IndexCostTests
         return (rows, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 
-    private static ColumnPredicate Compile(string text) => ColumnPredicate.Compile(FilterExpression.ParseWritten(text, s_schema)!);
+    private static ColumnPredicate Compile(string text) => ColumnPredicate.Compile(PlainLiterals.Parse(text, s_schema));
 
     private static string List(Func<int, string> item) => string.Join(", ", Enumerable.Range(0, 1000).Select(item));
 

@@ -84,7 +84,7 @@ internal sealed record RandomFilter(string Text, Func<RandomFilter.Row, bool?> T
             6 => new($"tags[1] {op} 1", r => r.Tags is { } t ? t.Length > 1 && holds(t[1].CompareTo(1)) : null),
             7 => new($"starts_with(s, '{text}')", r => r.S?.StartsWith(text, StringComparison.Ordinal)),
             8 => new("empty(s)", r => r.S is { } s ? s.Length == 0 : null),
-            9 => new($"at - interval 'P{months}MT{hours}H' {op} {Microseconds(time)}",
+            9 => new($"at - interval 'P{months}MT{hours}H' {op} '{Microseconds(time)}'",
                 r => r.At is { } at ? holds(at.AddMonths(-months).AddHours(-hours).CompareTo(time)) : null),
             _ => new($"st_{name}(shape, '{shape.AsText()}')", r => r.Shape is { } own ? relates(own, shape) : null),
         };

@@ -90,7 +90,7 @@ public sealed class SegmentFilterTests
     ];
 
     private static ColumnPredicate Compile(string text, CollectionSchema schema) =>
-        ColumnPredicate.Compile(FilterExpression.ParseWritten(text, schema)!);
+        ColumnPredicate.Compile(PlainLiterals.Parse(text, schema));
 
     private static void AssertSame(string filter, CollectionSchema schema, ImmutableArray<Column> columns, Random random)
     {

@@ -56,7 +56,13 @@ internal static class Cases
         ["many probes"] = (r => r with { Options = r.Options with { Probes = 127 } }, [State.Lists, State.ColdLists]),
     };
 
+    private static readonly Dictionary<ReadFilter, Func<Row, bool>> s_meanings = Filters.ToDictionary(f => Where(f.Key), f => f.Value);
+
     private static ImmutableArray<FieldId> AllFields => [FieldId.Timestamp, .. Dataset.Schema.Fields.Select(f => f.Id).Reverse()];
+
+    public static Func<Row, bool> MeaningOf(ReadFilter filter) => s_meanings[filter];
+
+    private static ReadFilter Where(string text) => World.Where(text, Dataset.Schema);
 
     public static SearchRequest LeastEffort(SearchRequest request) =>
         request with { Options = request.Options with { Ef = 1, Probes = 1 } };
@@ -68,7 +74,7 @@ internal static class Cases
         var (near, far) = (scores[1], scores[Math.Max(3, scores.Count / 3)]);
         foreach (var filter in Filters.Keys)
         {
-            yield return ($"filter '{filter}'", r with { Filter = filter });
+            yield return ($"filter '{filter}'", r with { Where = Where(filter) });
         }
 
         yield return ("top 1", r with { TopK = 1 });
@@ -77,7 +83,7 @@ internal static class Cases
         yield return ("radius", r with { TopK = 200, Options = r.Options with { Radius = far } });
         yield return ("range filter", r with { Options = r.Options with { RangeFilter = near } });
         yield return ("range and filter",
-            WithQueries(r, 2) with { Filter = ByAge, TopK = 30, Options = r.Options with { Radius = far, RangeFilter = near } });
+            WithQueries(r, 2) with { Where = Where(ByAge), TopK = 30, Options = r.Options with { Radius = far, RangeFilter = near } });
         yield return ("partition", r with { Partitions = [World.Other] });
         yield return ("shard", r with { Channels = [Channels[1]] });
         yield return ("ignore growing", r with { Options = r.Options with { IgnoreGrowing = true } });
@@ -91,9 +97,9 @@ internal static class Cases
         {
             var page = r with { TopK = 90, Options = r.Options with { IsPage = true } };
             yield return ("pages", page);
-            yield return ("pages of several scans", page with { TopK = 4, Filter = ByAge });
+            yield return ("pages of several scans", page with { TopK = 4, Where = Where(ByAge) });
             yield return ("pages of a range",
-                page with { TopK = 25, Filter = ByAge, Options = page.Options with { Radius = far, RangeFilter = near } });
+                page with { TopK = 25, Where = Where(ByAge), Options = page.Options with { Radius = far, RangeFilter = near } });
             yield return ("pages after a score",
                 page with { Options = page.Options with { After = new SearchPlace(near, null), Radius = far } });
         }
@@ -135,7 +141,8 @@ internal static class Cases
             ("page that ends by size", r with { PageBytes = 900, Limit = 1000 }),
             ("page that ends by limit", r with { PageBytes = 1 << 20, Limit = 50 }),
         ];
-        return Filters.Keys.SelectMany(filter => shapes.Select(s => ($"{s.Name}, filter '{filter}'", s.Request with { Filter = filter })));
+        return Filters.Keys.SelectMany(
+            filter => shapes.Select(s => ($"{s.Name}, filter '{filter}'", s.Request with { Where = Where(filter) })));
     }
 
     public static SearchRequest NextPage(SearchRequest request, ScoredRow last) =>

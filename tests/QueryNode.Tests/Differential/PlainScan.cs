@@ -31,7 +31,7 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
         var score = request.Metric == MetricType.BM25
             ? Bm25(vector, live.ConvertAll(r => r.Vectors[field]))
             : row => Score(request.Metric, vector, row);
-        return live.Where(Cases.Filters[request.Filter])
+        return live.Where(Cases.MeaningOf(request.Where))
             .SelectMany(r => request.Options.IsByElement
                 ? r.Vectors[field].Chunk(Dataset.ListDim).Select((element, i) => new ScoredRow(r, score(element), i))
                 : [new ScoredRow(r, score(r.Vectors[field]), 0)])
@@ -46,7 +46,7 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     {
         const int rowBytes = 12; // The size that a node assumes for a row without vectors or texts.
         var rows = Live(request.Channels, request.Partitions, request.IgnoreGrowing, request.Point)
-            .Where(Cases.Filters[request.Filter]);
+            .Where(Cases.MeaningOf(request.Where));
         var sorted = rows.GroupBy(r => r.Key).OrderBy(_ => 0);
         foreach (var (field, isDescending, nullsFirst) in request.Order?.Terms ?? [])
         {
