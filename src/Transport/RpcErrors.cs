@@ -31,7 +31,7 @@ internal static class RpcErrors
         var trailers = new Metadata
         {
             { KindKey, ((int)e.Kind).ToString(CultureInfo.InvariantCulture) },
-            { ReasonKey, ErrorWire.ReasonOf(e).ToString(CultureInfo.InvariantCulture) },
+            { ReasonKey, ((int)e.Reason).ToString(CultureInfo.InvariantCulture) },
         };
         return new RpcException(new Status(code, Shorten(e.Message)), trailers);
     }
@@ -58,7 +58,7 @@ internal static class RpcErrors
         if (int.TryParse(e.Trailers.GetValue(KindKey), NumberStyles.None, CultureInfo.InvariantCulture, out var kind)
             && int.TryParse(e.Trailers.GetValue(ReasonKey), NumberStyles.None, CultureInfo.InvariantCulture, out var reason))
         {
-            return ErrorWire.Decode(kind, reason, e.Status.Detail, e);
+            return Decode(kind, reason, e.Status.Detail, e);
         }
 
         // A connection that went silent is reported as Internal, with the transport's own exception.
@@ -138,4 +138,7 @@ internal static class RpcErrors
             throw FromRpc(e);
         }
     }
+
+    public static MiniMilvusException Decode(int kind, int reason, string message, Exception? inner = null) =>
+        new((ErrorKind)kind, (ErrorReason)reason, message, inner);
 }

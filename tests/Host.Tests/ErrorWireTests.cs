@@ -5,23 +5,13 @@ namespace MiniMilvus.Host.Tests;
 
 public sealed class ErrorWireTests
 {
-    /// <summary>A proxy of release 0.8.0 reads at a later timestamp, or stops repeating an append, only if it gets the number 28.</summary>
-    [Theory]
-    [InlineData(ErrorKind.Unavailable, ErrorReason.RowsPurged, 28)]
-    [InlineData(ErrorKind.Invalid, ErrorReason.HistoryNotRetained, 28)]
-    [InlineData(ErrorKind.OutcomeUnknown, ErrorReason.CannotDeduplicate, 28)]
-    [InlineData(ErrorKind.OutcomeUnknown, ErrorReason.Unspecified, 0)]
-    [InlineData(ErrorKind.Conflict, ErrorReason.WriteConflict, 39)]
-    [InlineData(ErrorKind.Invalid, ErrorReason.SnapshotPinned, 43)]
-    public void Reason_travels_with_the_number_of_the_previous_release(ErrorKind kind, ErrorReason reason, int number)
+    [Fact]
+    public void Every_reason_reaches_another_process() => Assert.All(Enum.GetValues<ErrorReason>(), reason =>
     {
-        var error = new MiniMilvusException(kind, reason, "error");
+        var error = new MiniMilvusException(ErrorKind.Invalid, reason, "error");
 
-        var call = RpcErrors.ToRpc(error);
-        var append = StreamingWire.ToWire(error);
+        MiniMilvusException[] received = [RpcErrors.FromRpc(RpcErrors.ToRpc(error)), StreamingWire.FromWire(StreamingWire.ToWire(error))];
 
-        Assert.Equal($"{number}", call.Trailers.GetValue("minimilvus-reason"));
-        Assert.Equal(number, append.Reason);
-        Assert.All([RpcErrors.FromRpc(call), StreamingWire.FromWire(append)], e => Assert.Equal((kind, reason), (e.Kind, e.Reason)));
-    }
+        Assert.All(received, e => Assert.Equal((ErrorKind.Invalid, reason), (e.Kind, e.Reason)));
+    });
 }

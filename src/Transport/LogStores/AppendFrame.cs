@@ -58,7 +58,7 @@ internal readonly record struct AppendAnswer(long Call, MiniMilvusException? Fai
         BinaryPrimitives.WriteInt64LittleEndian(bytes, Call);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(8), bytes.Length - Bytes);
         BinaryPrimitives.WriteInt16LittleEndian(bytes.AsSpan(12), (short)(Failure?.Kind ?? 0));
-        BinaryPrimitives.WriteInt16LittleEndian(bytes.AsSpan(14), (short)(Failure is null ? 0 : ErrorWire.ReasonOf(Failure)));
+        BinaryPrimitives.WriteInt16LittleEndian(bytes.AsSpan(14), (short)(Failure is null ? 0 : (int)Failure.Reason));
         Encoding.UTF8.GetBytes(message, bytes.AsSpan(Bytes));
         return bytes;
     }
@@ -80,6 +80,6 @@ internal readonly record struct AppendAnswer(long Call, MiniMilvusException? Fai
     private static MiniMilvusException ReadFailure(ReadOnlySpan<byte> from)
     {
         var (kind, reason) = (BinaryPrimitives.ReadInt16LittleEndian(from[12..]), BinaryPrimitives.ReadInt16LittleEndian(from[14..]));
-        return ErrorWire.Decode(kind, reason, Encoding.UTF8.GetString(from[Bytes..]));
+        return RpcErrors.Decode(kind, reason, Encoding.UTF8.GetString(from[Bytes..]));
     }
 }

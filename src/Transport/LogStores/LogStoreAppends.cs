@@ -102,7 +102,7 @@ internal sealed class LogStoreAppends(LogStoreService.LogStoreServiceClient clie
                     else
                     {
                         waiting.TrySetException(
-                            ErrorWire.Decode(answer.Kind, answer.Reason, answer.Failure));
+                            RpcErrors.Decode(answer.Kind, answer.Reason, answer.Failure));
                     }
                 }
 

@@ -37,7 +37,7 @@ internal sealed class LogStoreGrpcService(string id, DiskLogStore logStore, Func
             }
             catch (MiniMilvusException e)
             {
-                (answer.Failure, answer.Kind, answer.Reason) = (e.Message, (int)e.Kind, ErrorWire.ReasonOf(e));
+                (answer.Failure, answer.Kind, answer.Reason) = (e.Message, (int)e.Kind, (int)e.Reason);
             }
             catch (OperationCanceledException)
             {

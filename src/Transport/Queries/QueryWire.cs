@@ -186,7 +186,7 @@ internal static class QueryWire
         }));
         if (s.Failure is { } failure)
         {
-            wire.Failure = new() { Kind = (int)failure.Kind, Reason = ErrorWire.ReasonOf(failure), Message = failure.Message };
+            wire.Failure = new() { Kind = (int)failure.Kind, Reason = (int)failure.Reason, Message = failure.Message };
         }
 
         if (s.Prewarm is { } prewarm)
@@ -208,7 +208,7 @@ internal static class QueryWire
                     new SegmentId(l.Id), new PartitionId(l.Partition), l.IsGrowing, l.Rows, l.Bytes, l.IsIndexed))])
         {
             Prewarm = s.Prewarm is { } p ? new PrewarmProgress(new Timestamp(p.At), p.Percent, p.HasFailure ? p.Failure : null) : null,
-            Failure = s.Failure is { } f ? ErrorWire.Decode(f.Kind, f.Reason, f.Message) : null,
+            Failure = s.Failure is { } f ? RpcErrors.Decode(f.Kind, f.Reason, f.Message) : null,
         };
 
     private static Wire.CorpusStatistics? ToWire(Core.Query.CorpusStatistics? s) => s is null ? null : new()

@@ -78,7 +78,7 @@ internal static class StreamingWire
     }
 
     public static Failure ToWire(MiniMilvusException e) =>
-        new() { Kind = (int)e.Kind, Reason = ErrorWire.ReasonOf(e), Message = e.Message };
+        new() { Kind = (int)e.Kind, Reason = (int)e.Reason, Message = e.Message };
 
-    public static MiniMilvusException FromWire(Failure f) => ErrorWire.Decode(f.Kind, f.Reason, f.Message);
+    public static MiniMilvusException FromWire(Failure f) => RpcErrors.Decode(f.Kind, f.Reason, f.Message);
 }
