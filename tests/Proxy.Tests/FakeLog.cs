@@ -42,15 +42,6 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
 
     public IEnumerable<MessageBody> Bodies => Appends.SelectMany(a => a.Messages);
 
-    /// <param name="fingerprints">In the order of <see cref="Fingerprints"/>.</param>
-    public void ReplaceFingerprints(ulong[] fingerprints)
-    {
-        foreach (var ((key, repeat), fingerprint) in _repeats.ToList().Zip(fingerprints))
-        {
-            _repeats[key] = repeat with { Earlier = repeat.Earlier! with { Fingerprint = fingerprint } };
-        }
-    }
-
     public ValueTask<AppendResult> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
     {
         var rejections = messages.OfType<InsertBody>().Select(insert => InsertFate(channel, insert));

@@ -19,12 +19,11 @@ namespace MiniMilvus.Proxy.Idempotency;
 internal static partial class Fingerprint
 {
     /// <param name="request">An insert, upsert or delete.</param>
-    /// <param name="isByValue">False for the form in receipts stored before 0.4.0, which depends on the encoding and on the schema.</param>
-    public static ulong Of(IMessage request, CollectionRecord collection, bool isByValue) => request switch
+    public static ulong Of(IMessage request, CollectionRecord collection) => request switch
     {
-        InsertRequest r => Of(["insert", Partition(r.PartitionName)], Rows(r.FieldsData, r.NumRows, isPartial: false, isByValue)),
-        UpsertRequest r => Of(r, InsertHandler.IsPartial(r), isByValue),
-        _ => Of((DeleteRequest)request, collection, isByValue),
+        InsertRequest r => Of(["insert", Partition(r.PartitionName)], Rows(r.FieldsData, r.NumRows, isPartial: false)),
+        UpsertRequest r => Of(r, InsertHandler.IsPartial(r)),
+        _ => Of((DeleteRequest)request, collection),
     };
 
     public static ulong Of(CreateImport import) => Of(
@@ -49,19 +48,19 @@ internal static partial class Fingerprint
 
     private static string Partition(string name) => name.Length > 0 ? name : CollectionRecord.DefaultPartition;
 
-    private static ulong Of(UpsertRequest request, bool isPartial, bool isByValue)
+    private static ulong Of(UpsertRequest request, bool isPartial)
     {
         string[] texts = [isPartial ? "partial upsert" : "upsert", Partition(request.PartitionName)];
         var messages = request.FieldOps.OrderBy(o => o.FieldName, StringComparer.Ordinal)
-            .Concat(Rows(request.FieldsData, request.NumRows, isPartial, isByValue));
+            .Concat(Rows(request.FieldsData, request.NumRows, isPartial));
         return request.HasReplaceFilter ? Of(texts, request.ReplaceFilter, request.ExprTemplateValues, messages) : Of(texts, messages);
     }
 
     /// <summary>A parsed filter changes with fields, indexes and the time zone, unless it only lists primary keys.</summary>
-    private static ulong Of(DeleteRequest request, CollectionRecord collection, bool isByValue)
+    private static ulong Of(DeleteRequest request, CollectionRecord collection)
     {
         if (DeleteHandler.TryParse(request, collection) is { } filter
-            && (!isByValue || FilterExpression.TryGetPrimaryKeys(filter, collection.Schema) is not null))
+            && FilterExpression.TryGetPrimaryKeys(filter, collection.Schema) is not null)
         {
             return Of(["delete", request.PartitionName, filter.ToText()]);
         }
@@ -77,10 +76,8 @@ internal static partial class Fingerprint
             messages.Concat(templates.Select(t => t.Value)));
     }
 
-    private static IEnumerable<IMessage> Rows(IEnumerable<FieldData> columns, uint count, bool isPartial, bool isByValue) => isByValue
-        ? [new LongArray { Data = { count, unchecked((long)RowHash.Of(columns, countsNulls: isPartial)) } }]
-        : columns.Where(c => isPartial || c.ValidData.Count == 0 || c.ValidData.Contains(true))
-            .OrderBy(c => c.FieldName, StringComparer.Ordinal).ToList<IMessage>();
+    private static IEnumerable<IMessage> Rows(IEnumerable<FieldData> columns, uint count, bool isPartial) =>
+        [new LongArray { Data = { count, unchecked((long)RowHash.Of(columns, countsNulls: isPartial)) } }];
 
     /// <summary>A string, word or symbol of a filter, and the white space after it.</summary>
     [GeneratedRegex("""("(?>\\.|[^"\\]+)*"?|'(?>\\.|[^'\\]+)*'?|\w+|\S)\s*""")]

@@ -23,7 +23,7 @@ namespace MiniMilvus.Proxy.Idempotency;
 // need no coordination, and concurrent attempts get the same reply.
 
 /// <summary>One attempt of a write with an idempotency key (S14, decision 23). It collects the result of each shard.</summary>
-/// <param name="otherFingerprints">Those that an earlier attempt may have had, under an older schema or release.</param>
+/// <param name="otherFingerprints">Those that an earlier attempt may have had, under an older schema.</param>
 internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<ulong[]> otherFingerprints)
 {
     private readonly ConcurrentDictionary<VChannel, (ReadOnlyMemory<byte> Result, bool IsRepeat, Timestamp Tick)> _shards = [];

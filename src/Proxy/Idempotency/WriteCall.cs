@@ -146,11 +146,8 @@ internal sealed class WriteCall(
             return new(key, 0, new(() => [])) { IsReplacement = IsReplacement };
         }
 
-        var fingerprint = _fingerprint ??= Fingerprint.Of(request, collection, isByValue: true);
-        var others = Versions(collection, ct).SelectMany(v => new[]
-        {
-            Fingerprint.Of(v.Request, v.Collection, isByValue: true), Fingerprint.Of(v.Request, v.Collection, isByValue: false),
-        });
+        var fingerprint = _fingerprint ??= Fingerprint.Of(request, collection);
+        var others = Versions(collection, ct).Select(v => Fingerprint.Of(v.Request, v.Collection));
         return new(key, fingerprint, new(() => [.. others.Except([fingerprint])])) { IsReplacement = IsReplacement };
     }
 

@@ -46,7 +46,6 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
             Expire(now);
             if (_byKey.TryGetValue(key.Receipt.Key, out var first))
             {
-                // Proxies up to protocol version 3 recognize this error by the start of its text.
                 return first.Receipt.Fingerprint == key.Receipt.Fingerprint ? first : throw MiniMilvusException.Invalid(
                     "idempotency key: expected the request that first used the key, found a different one; use a new key for each request");
             }
