@@ -104,9 +104,7 @@ public sealed record HostOptions : IValidatableObject
     /// Where the coordinator keeps the metadata. If it is not set, existing metadata is found in the folder or the bucket, and a new
     /// standalone server with remote storage uses the bucket.
     /// </summary>
-    public MetaType MetaType { get => ChosenMetaType ?? MetaType.Embedded; init => ChosenMetaType = value; }
-
-    internal MetaType? ChosenMetaType { get; private init; }
+    public MetaType? MetaType { get; init; }
 
     public MinioOptions Minio { get; init; } = new();
     public EtcdSettings Etcd { get; init; } = new();
@@ -150,7 +148,7 @@ public sealed record HostOptions : IValidatableObject
             }
         }
 
-        if (MetaType == MetaType.Bucket && StorageType != StorageType.Remote)
+        if (MetaType == Host.MetaType.Bucket && StorageType != StorageType.Remote)
         {
             yield return new("Embedded or Etcd, because StorageType is not Remote", [nameof(MetaType)]);
         }

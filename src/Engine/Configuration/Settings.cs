@@ -105,8 +105,14 @@ internal sealed class Settings
         return keys;
     }
 
-    private static bool IsScalar(PropertyInfo property) => property is { CanWrite: true, PropertyType: var type }
-        && (type.IsEnum || type == typeof(TimeSpan) || type == typeof(IReadOnlyList<string>) || s_converters.ContainsKey(type));
+    private static bool IsScalar(PropertyInfo property)
+    {
+        var type = TypeOf(property);
+        return property.CanWrite
+            && (type.IsEnum || type == typeof(TimeSpan) || type == typeof(IReadOnlyList<string>) || s_converters.ContainsKey(type));
+    }
+
+    private static Type TypeOf(PropertyInfo property) => Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
 
     /// <summary>Milvus's name where it has one and ours differs.</summary>
     private static string NameOf(PropertyInfo property) =>
@@ -132,9 +138,7 @@ internal sealed class Settings
                     _given.Add($"options.{prefix.Replace(':', '.')}{property.Name}");
                 }
 
-                var isDecidedAtStart = key == nameof(HostOptions.MetaType)
-                    && options is HostOptions { StorageType: StorageType.Remote, ChosenMetaType: null };
-                _effective.Add(new(key, isDecidedAtStart ? "(Bucket or Embedded)" : Shown(key, property.GetValue(options)), source));
+                _effective.Add(new(key, Shown(key, property.GetValue(options)), source));
             }
         }
 
@@ -165,7 +169,7 @@ internal sealed class Settings
 
     private static object Convert(string key, string text, PropertyInfo property, string source)
     {
-        var type = property.PropertyType;
+        var type = TypeOf(property);
         if (type == typeof(IReadOnlyList<string>))
         {
             return text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

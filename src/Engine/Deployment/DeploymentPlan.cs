@@ -97,7 +97,7 @@ internal sealed record DeploymentPlan(MetadataLocation Metadata, ObjectLocation 
     /// <param name="objects">For a move from a folder to a bucket, which accepts the settings of either side.</param>
     public static DeploymentPlan OfOwner(HostOptions options, ObjectLocation objects)
     {
-        var metadata = (options.ChosenMetaType, objects) switch
+        var metadata = (options.MetaType, objects) switch
         {
             (MetaType.Etcd, _) => MetadataLocation.Etcd,
             (MetaType.Bucket, ObjectLocation.Bucket) => MetadataLocation.Bucket,

@@ -58,8 +58,7 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
     public async Task<ClusterSnapshot> InspectAsync(CancellationToken ct)
     {
         return File.Exists(folder.SocketFile)
-            ? (await ControlSocket.SendAsync(folder, new(ControlVerb.Inspect), time, ct)).Snapshot
-                ?? throw MiniMilvusException.Unavailable($"the cluster in {folder.Data} was started by an older version")
+            ? (await ControlSocket.SendAsync(folder, new(ControlVerb.Inspect), time, ct)).Snapshot!
             : throw MiniMilvusException.Unavailable(
                 $"no cluster is running in {folder.Data}; pass --address HOST:PORT, or the --data of `minimilvus cluster up`");
     }

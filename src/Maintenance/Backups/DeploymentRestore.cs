@@ -78,16 +78,11 @@ internal sealed class DeploymentRestore(
         .. access.Grants.Where(g => !AccessMapping.IsBuiltIn(g.Role.Name)).Select(grant => ($"role '{grant.Role.Name}'", grant)),
     ];
 
-    /// <summary>Only an administrator can read the whole state, and an earlier release omits root from it.</summary>
+    /// <summary>Only an administrator can read the whole state.</summary>
     /// <returns>Whether an earlier run has restored the users and grants, which is atomic.</returns>
     private async Task<bool> RequireAccessAsync(RBACMeta access, CancellationToken ct)
     {
         var present = (await _server.CallAsync(o => _service.BackupRBACAsync(new() { Base = Whole }, o), r => r.Status, ct)).RBACMeta;
-        if (present.Users.All(user => user.User != AccessRecord.Root))
-        {
-            throw MiniMilvusException.Invalid($"server {address} cannot restore root's password; upgrade it. Nothing was restored");
-        }
-
         var taken = ItemsOf(access).IntersectBy(ItemsOf(present).Select(item => item.Name), item => item.Name).FirstOrDefault().Name;
         return taken is null || (Resumes && !ItemsOf(access).Except(ItemsOf(present)).Any())
             ? taken is not null

@@ -87,7 +87,7 @@ internal sealed class MoveVerb(CommandContext command, StoreClients clients, Own
             return " and --metaType etcd";
         }
 
-        return command.Options.ChosenMetaType is { } chosen && DeploymentPlan.KindOf(chosen) != to ? ", but without --metaType" : "";
+        return command.Options.MetaType is { } chosen && DeploymentPlan.KindOf(chosen) != to ? ", but without --metaType" : "";
     }
 
     private long NewId() => (BitConverter.ToInt64(command.Platform.RandomBytes(sizeof(long))) & long.MaxValue) | 1;
