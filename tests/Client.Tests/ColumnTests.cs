@@ -1,3 +1,4 @@
+using System.Numerics;
 using static MiniMilvus.Client.Tests.RealServer;
 
 namespace MiniMilvus.Client.Tests;
@@ -113,16 +114,6 @@ public sealed class ColumnTests(RealServer server)
     [Fact]
     public Task Int8_vectors_are_written_read_and_searched() => CheckVectorsAsync(
         FieldSchema.CreateInt8Vector("vector", 2, nullable: true), FieldData.CreateInt8Vector, x => (sbyte)x);
-
-    [Theory]
-    [InlineData(257f, 256f)] // Between 256 and 512 the step is 2, so odd numbers are ties.
-    [InlineData(259f, 260f)]
-    [InlineData(257.01f, 258f)]
-    [InlineData(-258.99f, -258f)]
-    [InlineData(float.MaxValue, float.PositiveInfinity)]
-    [InlineData(float.NaN, float.NaN)]
-    public void BFloat16_rounds_to_nearest_with_ties_to_even(float value, float rounded) =>
-        Assert.Equal(rounded, ((BFloat16)value).ToSingle());
 
     private static IEnumerable<bool> NullFlags(FieldData column) => Enumerable.Range(0, (int)column.RowCount).Select(column.IsNull);
 

@@ -1,3 +1,4 @@
+using System.Numerics;
 using Wire = MiniMilvus.Contracts.Wire.Schema;
 
 namespace MiniMilvus.Client;

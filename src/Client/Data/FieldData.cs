@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Text.Json;
 using Wire = MiniMilvus.Contracts.Wire.Schema;
 

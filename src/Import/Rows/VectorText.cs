@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using MiniMilvus.Contracts.Wire.Schema;
@@ -118,7 +119,7 @@ internal static class VectorText
                 MemoryMarshal.Write(bytes[(at * 2)..], (Half)value);
                 return Half.IsFinite((Half)value);
             case DataType.Bfloat16Vector:
-                BinaryPrimitives.WriteUInt16LittleEndian(bytes[(at * 2)..], ToBfloat16((float)value));
+                BinaryPrimitives.WriteBFloat16LittleEndian(bytes[(at * 2)..], (BFloat16)(float)value);
                 return float.IsFinite((float)value);
             default:
                 bytes[at] = unchecked((byte)(int)value);
@@ -153,13 +154,6 @@ internal static class VectorText
             : throw new FormatException($"expected bytes from 0 to 255, found {JsonText.Show(reader)} at element {at}"),
         _ => FloatArrayReader.Parse(reader.ValueSpan),
     };
-
-    /// <summary>Rounds to nearest, ties to even.</summary>
-    private static ushort ToBfloat16(float value)
-    {
-        var bits = BitConverter.SingleToUInt32Bits(value);
-        return float.IsFinite(value) ? (ushort)((bits + 0x7FFF + ((bits >> 16) & 1)) >> 16) : (ushort)(bits >> 16);
-    }
 
     private static byte[] Sparse(ref Utf8JsonReader reader)
     {

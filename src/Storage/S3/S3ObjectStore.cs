@@ -206,7 +206,7 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
 
     private static string DigestOf(ReadOnlySequence<byte> content)
     {
-        using var stream = new SequenceStream(content);
+        using var stream = new ReadOnlySequenceStream(content);
         return Convert.ToBase64String(CryptographicOperations.HashData(HashAlgorithmName.MD5, stream));
     }
 

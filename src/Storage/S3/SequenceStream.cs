@@ -3,8 +3,8 @@ using System.Buffers;
 namespace MiniMilvus.Storage.S3;
 
 /// <summary>
-/// A sequence as a stream that is read without a copy of the whole; it can be read again from its start (once for the hash, once for the
-/// wire).
+/// The body of a put. The SDK reads it twice, to sign it and to send it, so <see cref="ReadOnlySequenceStream"/>, which cannot seek, does
+/// not serve.
 /// </summary>
 internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
 {
