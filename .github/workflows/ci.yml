@@ -11,14 +11,14 @@ jobs:
     runs-on: ubuntu-24.04 # Pinned: the tests need docker-compose, which the 26.04 image lacks.
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 11.0.x
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: mamba-org/setup-micromamba@v2 # for MinIO
+      - uses: mamba-org/setup-micromamba@v3 # for MinIO
       # As root: tests of full and failing disks mount their own.
       - run: sudo -E env "PATH=$PATH" .ci/run
       - name: Quantized search with narrower SIMD registers and without SIMD
@@ -33,8 +33,8 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 11.0.x
       - run: dotnet run -c Release --project samples/Rag -- --no-page --ask "What is a timetick?"
@@ -64,5 +64,5 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: ./test.sh --containers

@@ -14,7 +14,7 @@ jobs:
     outputs:
       runs: ${{ steps.list.outputs.runs }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: list
         shell: bash
         run: ./test.sh --long --list | jq -Rnr '"runs=\(["--long " + inputs])"' >> "$GITHUB_OUTPUT"
@@ -28,13 +28,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 11.0.x
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: mamba-org/setup-micromamba@v2 # for MinIO, Helm and Kubernetes
+      - uses: mamba-org/setup-micromamba@v3 # for MinIO, Helm and Kubernetes
       # As root: tests of full and failing disks mount their own.
       - run: sudo -E env "PATH=$PATH" ./test.sh --require-all --install ${{ matrix.arguments }}
