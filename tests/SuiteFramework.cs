@@ -1,36 +1,38 @@
 using System.Diagnostics;
 using System.Reflection;
-using Xunit.Abstractions;
 using Xunit.Sdk;
+using Xunit.v3;
 
 namespace MiniMilvus.Tests;
 
 #pragma warning disable CA1852 // Not sealed, because Conformance derives from it.
 /// <summary>
-/// Runs a project's tests at a low priority. With MINIMILVUS_SLICE=i/n, runs only every n-th case, from the i-th. Tests with the trait
-/// Slices=All run in every slice and divide their work themselves.
+/// Chooses the tests of a run, and runs them at a low priority. Slow tests run only if a filter selects them, and explicit ones only with
+/// MINIMILVUS_LONG=1. With MINIMILVUS_SLICE=i/n, only every n-th case runs, from the i-th. Tests with the trait Slices=All run in every
+/// slice and divide their work themselves.
 /// </summary>
-internal class SuiteFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
+internal class SuiteFramework : XunitTestFramework
 {
+    /// <summary>An IDE selects its tests through the server protocol instead.</summary>
+    private static readonly bool s_hasFilter = Environment.GetCommandLineArgs()
+        .Any(argument => argument.StartsWith("--filter", StringComparison.Ordinal) || argument == "--client-port");
+
     internal static IEnumerable<T> Share<T>(IEnumerable<T> cases, Func<T, string> name, string share)
     {
         var numbers = Array.ConvertAll(share.Split('/'), int.Parse);
         return cases.OrderBy(name, StringComparer.Ordinal).Where((_, index) => index % numbers[1] == numbers[0] - 1);
     }
 
-    protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName)
+    protected virtual bool Includes(IXunitTestCase test) => s_hasFilter || !test.Traits.ContainsKey("Speed");
+
+    protected override ITestFrameworkExecutor CreateExecutor(Assembly assembly)
     {
         if (OperatingSystem.IsLinux())
         {
             LowerPriority();
-            if (Take("MINIMILVUS_CPU_REPORTS") is { } folder)
-            {
-                AppDomain.CurrentDomain.ProcessExit += (_, _) =>
-                    File.WriteAllText(Path.Combine(folder, $"{assemblyName.Name}.stat"), File.ReadAllText("/proc/self/stat"));
-            }
         }
 
-        return new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
+        return new Executor(new XunitTestAssembly(assembly, configFilePath: null), Includes);
     }
 
     /// <summary>Indexes are built at nice 15, where tests at nice 0 would starve them. Linux keeps a priority per thread.</summary>
@@ -49,27 +51,24 @@ internal class SuiteFramework(IMessageSink diagnostics) : XunitTestFramework(dia
         }
     }
 
-    /// <summary>Reads a variable and hides it from child processes, some of which run tests themselves.</summary>
-    private static string? Take(string variable)
+    private sealed class Executor(IXunitTestAssembly assembly, Func<IXunitTestCase, bool> includes) : XunitTestFrameworkExecutor(assembly)
     {
-        var value = Environment.GetEnvironmentVariable(variable);
-        Environment.SetEnvironmentVariable(variable, null);
-        return string.IsNullOrEmpty(value) ? null : value;
-    }
-
-    private sealed class Executor(AssemblyName assembly, ISourceInformationProvider sources, IMessageSink diagnostics)
-        : XunitTestFrameworkExecutor(assembly, sources, diagnostics)
-    {
-        protected override void RunTestCases(IEnumerable<IXunitTestCase> cases, IMessageSink sink, ITestFrameworkExecutionOptions options)
+        public override ValueTask RunTestCases(
+            IReadOnlyCollection<IXunitTestCase> cases, IMessageSink sink, ITestFrameworkExecutionOptions options, CancellationToken ct)
         {
-            var inAll = cases.ToLookup(test => test.Traits.ContainsKey("Slices"));
-            if (Take("MINIMILVUS_SLICE") is { } slice)
+            // Left to xunit, the long tests would count as skipped, and their fixtures would start.
+            var isLong = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1";
+            options.SetValue(TestOptionsNames.Execution.ExplicitOption, nameof(ExplicitOption.On));
+            cases = [.. cases.Where(test => includes(test) && (isLong || !test.Explicit))];
+            if (Environment.GetEnvironmentVariable("MINIMILVUS_SLICE") is { Length: > 0 } slice)
             {
+                Environment.SetEnvironmentVariable("MINIMILVUS_SLICE", null); // Some child processes run tests themselves.
                 AppContext.SetData("MiniMilvus.Slice", slice);
-                cases = [.. inAll[true], .. Share(inAll[false], test => test.DisplayName + test.UniqueID, slice)];
+                var inAll = cases.ToLookup(test => test.Traits.ContainsKey("Slices"));
+                cases = [.. inAll[true], .. Share(inAll[false], test => test.TestCaseDisplayName + test.UniqueID, slice)];
             }
 
-            base.RunTestCases(cases, sink, options);
+            return base.RunTestCases(cases, sink, options, ct);
         }
     }
 }

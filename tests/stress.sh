@@ -27,7 +27,7 @@ case "${1:-}" in
 esac
 
 while read -r project _; do
-  dotnet build "$project" -c Release --nologo -v quiet < /dev/null
+  dotnet build "$project" --nologo -v quiet < /dev/null
 done <<< "$runs"
 
 # The server builds indexes at nice 15, and anything of higher priority would starve those builds instead of merely delaying them.
@@ -40,8 +40,9 @@ done
 
 for round in $(seq "$rounds"); do
   while read -r project filter; do
-    dotnet test "$project" -c Release --no-build --nologo ${filter:+--filter "$filter"} < /dev/null > "$log" 2>&1 &&
-      grep -q '^Passed!' "$log" || { cat "$log"; echo "FAILED in round $round: $project"; exit 1; }
+    [ "$project" = . ] || filter=${filter:-FullyQualifiedName~MiniMilvus} # Without a filter, the slow tests are left out.
+    dotnet test "$project" --no-build ${filter:+--filter "$filter"} < /dev/null > "$log" 2>&1 ||
+      { cat "$log"; echo "FAILED in round $round: $project"; exit 1; }
   done <<< "$runs"
   echo "Round $round of $rounds passed, at $SECONDS s"
 done

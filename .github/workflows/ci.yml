@@ -22,7 +22,7 @@ jobs:
       # As root: tests of full and failing disks mount their own.
       - run: sudo -E env "PATH=$PATH" .ci/run
       - name: Quantized search with narrower SIMD registers and without SIMD
-        run: for off in AVX512 AVX2 HWIntrinsic; do sudo -E env "PATH=$PATH" "DOTNET_Enable$off=0" dotnet test tests/Index.Tests --filter FullyQualifiedName~Quantized || exit 1; done
+        run: for off in AVX512 AVX2 HWIntrinsic; do sudo -E env "PATH=$PATH" "DOTNET_Enable$off=0" dotnet test tests/Index.Tests --filter Quantized || exit 1; done
 
   # The commands of the README, in each platform's default shell.
   readme:
@@ -49,7 +49,7 @@ jobs:
       - run: |
           cd ../hello
           dotnet run hello.cs
-      - run: dotnet build -c Release
+      - run: dotnet build tests/Everything.sln -c Release
       - name: The index on Arm
         if: matrix.os == 'macos-latest'
         run: dotnet test tests/Index.Tests --filter Speed=Slow

@@ -39,7 +39,7 @@ public sealed class BookTests(Site site)
         Assert.Contains($"href=\"../../playground/index.html#scene={n}\"", page);
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Front_page_misses_a_fresh_row_survives_a_power_cut_and_leads_to_the_course() => site.VisitAsync("index.html", async page =>
     {
         await page.SetViewportSizeAsync(360, 740);
@@ -60,7 +60,7 @@ public sealed class BookTests(Site site)
         await Expect(page.Locator("#toc")).ToContainTextAsync("A durable append");
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Reader_reaches_a_replay_the_source_and_the_manual() => site.VisitAsync("course/README.html", async page =>
     {
         await page.Locator("#toc a", new() { HasText = "A durable append" }).ClickAsync();

@@ -9,7 +9,7 @@ public sealed class PlaygroundTests(Site site)
 {
     private const string Page = "playground/index.html";
 
-    [ChromiumFact]
+    [Fact]
     public Task Three_clicks_lose_an_acknowledged_row_and_the_link_reproduces_it() => site.VisitAsync(Page, async page =>
     {
         await ClickAsync(page, "#switch-sync", "#do-insert", "#do-cut");
@@ -27,7 +27,7 @@ public sealed class PlaygroundTests(Site site)
         await Expect(page.Locator("#steps li").Last).ToContainTextAsync("appends");
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Every_guide_can_be_followed_on_a_phone() => site.VisitAsync(Page, async page =>
     {
         await page.SetViewportSizeAsync(360, 740);
@@ -47,7 +47,7 @@ public sealed class PlaygroundTests(Site site)
         Assert.Equal(["W1", "T4", "Q1", "W3", "W1", "W6", "distances", "Q1", "rebuild", "cut", "S3"], rules);
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task A_click_on_the_plane_inserts_a_row_that_a_search_there_finds() => site.VisitAsync($"{Page}#scene=9", async page =>
     {
         const string Plane = ".layers > figure > svg";
@@ -68,7 +68,7 @@ public sealed class PlaygroundTests(Site site)
             """));
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task A_slider_changes_the_bill() => site.VisitAsync($"{Page}#scene=13", async page =>
     {
         await Expect(page.Locator(".meter b").First).ToHaveTextAsync("$65");
@@ -77,7 +77,7 @@ public sealed class PlaygroundTests(Site site)
         await Expect(page).ToHaveURLAsync(new Regex("run=interval:500$"));
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task A_bad_link_gives_a_message_and_the_page_still_works() => site.VisitAsync(Page, async page =>
     {
         foreach (var link in new[] { "run=<marquee>x</marquee>", "scene=%", $"run={new string(',', 500_000)}" })

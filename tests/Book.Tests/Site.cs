@@ -24,7 +24,7 @@ public sealed class Site : IAsyncLifetime
     /// <summary>Ends with a slash.</summary>
     public string Address => $"{_server!.Urls.Single()}{Subpath}/";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Folder == _temporary.Path)
         {
@@ -74,7 +74,7 @@ public sealed class Site : IAsyncLifetime
         Assert.True(problems.IsEmpty, string.Join('\n', problems));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_browser?.DisposeAsync() ?? default);
         _playwright?.Dispose();

@@ -219,8 +219,8 @@ public sealed class FollowerTests(RealServer source, FollowerTests.SecondServer 
     {
         public RealServer Server { get; } = new();
 
-        public Task InitializeAsync() => Server.InitializeAsync();
+        public ValueTask InitializeAsync() => Server.InitializeAsync();
 
-        public Task DisposeAsync() => Server.DisposeAsync();
+        public ValueTask DisposeAsync() => Server.DisposeAsync();
     }
 }

@@ -16,14 +16,14 @@ public sealed class RealServer : IAsyncLifetime
 
     public MilvusClient Client { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var options = TestHost.In(_folder.Path);
         _server = await MiniMilvusServer.StartAsync(options with { StreamingNode = StreamingNode }, default);
         Client = new MilvusClient(Endpoint);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         Client.Dispose();
         await _server.DisposeAsync();

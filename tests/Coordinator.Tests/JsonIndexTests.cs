@@ -7,12 +7,12 @@ using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Coordinator.Tests;
 
-public sealed class JsonIndexTests : IAsyncLifetime, IDisposable
+public sealed class JsonIndexTests : IAsyncLifetime
 {
     private readonly World _world = new();
     private CoordinatorRole _role = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _role = await _world.StartAsync();
         var books = World.Collection("books");
@@ -20,9 +20,11 @@ public sealed class JsonIndexTests : IAsyncLifetime, IDisposable
         await _role.ExecuteAsync(books with { Schema = books.Schema with { Fields = books.Schema.Fields.Add(doc) } }, default);
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _world.Dispose();
+    public ValueTask DisposeAsync()
+    {
+        _world.Dispose();
+        return ValueTask.CompletedTask;
+    }
 
     [Fact]
     public async Task Each_normalized_path_has_one_index_named_after_it()

@@ -23,7 +23,7 @@ public sealed class ColumnTypeTests
     [Fact]
     public void Every_type_of_the_server_is_tested_here() =>
         Assert.Equal(ColumnTypes.All,
-            [.. Scalars.Select(row => (DataType)row[0]), DataType.BinaryVector, DataType.FloatVector, DataType.SparseFloatVector]);
+            [.. Scalars.Select(row => row.Data.Item1), DataType.BinaryVector, DataType.FloatVector, DataType.SparseFloatVector]);
 
     [Theory]
     [MemberData(nameof(Scalars))]

@@ -51,7 +51,7 @@ public sealed class CorrectSolutionTests
         Assert.True(result.Failure is null, Learner.Describe(result));
     }
 
-    [LongTheory]
+    [Theory(Explicit = true)]
     [MemberData(nameof(Chapters))]
     [InlineData(11)]
     [InlineData(13)]
@@ -67,7 +67,7 @@ public sealed class CorrectSolutionTests
         }
     }
 
-    [LongTheory]
+    [Theory(Explicit = true)]
     [MemberData(nameof(Chapters))]
     [InlineData(13)]
     [InlineData(14)]

@@ -23,7 +23,7 @@ public sealed class FirstChangeTests : IDisposable
         Assert.Contains("CountDeletes", File.ReadAllText(InCopy("src/StreamingNode/Append/SegmentStage.cs")), StringComparison.Ordinal);
     }
 
-    [LongTheory]
+    [Theory(Explicit = true)]
     [InlineData("*/ChannelRecovery.cs")]
     public void Script_passes_only_with_the_whole_answer(string recovery)
     {

@@ -30,7 +30,7 @@ public sealed class GraphChapterTests
     public void Mistake_in_the_graph_breaks_its_rule(string mistake, string rule, params string[] edits) =>
         AssertBreaks(9, mistake, rule, edits);
 
-    [LongTheory]
+    [Theory(Explicit = true)]
     [InlineData("no links back", "graph", "Link(neighbor, node, layer);", "")]
     [InlineData("links twice", "graph", "links.Add(to);", "links.AddRange(to, to);")]
     [InlineData("one layer", "graph", "level++;", "")]
@@ -66,7 +66,7 @@ public sealed class GraphChapterTests
     public void Mistake_in_fresh_search_breaks_its_rule(string mistake, string rule, params string[] edits) =>
         AssertBreaks(10, mistake, rule, edits);
 
-    [LongTheory]
+    [Theory(Explicit = true)]
     [InlineData("never rests", "background", HasMore, "return true;")]
     [InlineData("adds nodes without links", "graph", Insert, "graph.Add(row.Vector, 0);")]
     [InlineData("indexes the newest rows first", "graph", ".Take(SliceRows)", ".TakeLast(SliceRows)")]
@@ -90,7 +90,7 @@ public sealed class GraphChapterTests
         AssertBreaks(10, mistake, rule, edits);
 
     /// <summary>The ends of the ranges that the chapters allow, on seeds that a grader might choose.</summary>
-    [LongTheory]
+    [Theory(Explicit = true)]
     [InlineData(9, "Width = 16", "Width = 40", "LayerRatio = 4", "LayerRatio = 2")]
     [InlineData(9, "LayerRatio = 4", "LayerRatio = 16", ">= away", "> away")]
     [InlineData(10, "SliceRows = 16", "SliceRows = 1", "query, limit, node", "query, 2 * limit, node")]

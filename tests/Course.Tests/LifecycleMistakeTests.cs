@@ -133,7 +133,7 @@ public sealed class LifecycleMistakeTests
         Assert.Equal(rule, failures.FirstOrDefault().Failure?.Rule);
     }
 
-    [LongTheory]
+    [Theory(Explicit = true)]
     [MemberData(nameof(Mistakes))]
     public void Mistake_is_caught_with_its_rule_and_a_short_trace(string mistake)
     {

@@ -22,9 +22,3 @@ internal static class Runs
                select (seed, failure);
     }
 }
-
-public sealed class LongTheoryAttribute : TheoryAttribute
-{
-    public LongTheoryAttribute() =>
-        Skip = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? null : "long test: set MINIMILVUS_LONG=1";
-}

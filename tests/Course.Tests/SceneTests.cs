@@ -134,7 +134,7 @@ public sealed class SceneTests
         Assert.Equal((null, null), (view.Error, view.Replay.Verdict));
     }
 
-    [LongTheory]
+    [Theory(Explicit = true)]
     [InlineData("scene=12&run=stall,", "search,sleep,")]
     public void Exhausting_the_scheduler_does_not_blame_the_solution(string start, string repeated) =>
         A_long_repetition_does_not_blame_the_solution(start, repeated, "check");

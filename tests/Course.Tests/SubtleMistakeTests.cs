@@ -1,5 +1,4 @@
 using MiniMilvus.Course.Checking;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Course.Tests;
 
@@ -39,7 +38,7 @@ public sealed class SubtleMistakeTests(ITestOutputHelper output)
     }
 
     /// <summary>If one seed in 40 finds a mistake, a range of 300 seeds misses it once in 2,000 times.</summary>
-    [LongTheory]
+    [Theory(Explicit = true)]
     [MemberData(nameof(Patches))]
     public void Mistake_is_found_in_any_range_of_seeds(string patch, string rule)
     {

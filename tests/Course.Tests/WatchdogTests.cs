@@ -1,5 +1,5 @@
 // The watchdog counts the processor time of the whole process.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Xunit.v3.Parallelization(Mode = Xunit.Sdk.ParallelMode.None)]
 
 namespace MiniMilvus.Course.Tests;
 

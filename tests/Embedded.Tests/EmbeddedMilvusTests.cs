@@ -36,10 +36,11 @@ public sealed class EmbeddedMilvusTests : IDisposable
         Assert.Equal([1, 2, 3], await SearchAsync(again.Client));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     [System.Runtime.Versioning.SupportedOSPlatform("linux")]
     public async Task New_folder_is_private_to_its_owner()
     {
+        Tools.RequireLinux();
         var data = Path.Combine(_folder.Path, "data");
 
         await using var db = await EmbeddedMilvus.OpenAsync(data, s_options);

@@ -1,4 +1,4 @@
 // Some tests wait for a while (for leases, time-outs, servers that start), so three run at a time on two cores, each on folders and
 // ports of its own.
-[assembly: CollectionBehavior(MaxParallelThreads = 3)]
-[assembly: TestCollectionOrderer("MiniMilvus.EndToEnd.LongestFirst", "MiniMilvus.EndToEnd")]
+[assembly: Xunit.v3.Parallelization(MaxThreads = 3)]
+[assembly: TestCollectionOrderer(typeof(MiniMilvus.EndToEnd.LongestFirst))]

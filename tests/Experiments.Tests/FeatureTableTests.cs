@@ -2,9 +2,10 @@ namespace MiniMilvus.Experiments.Tests;
 
 public sealed class FeatureTableTests
 {
-    [ConditionalFact<LongRunOnLinux>]
+    [Fact(Explicit = true)]
     public async Task Every_operation_of_the_features_benchmark_returns_the_right_answer()
     {
+        Tools.RequireLinux();
         var own = new DirectoryInfo(AppContext.BaseDirectory);
         var program = Path.Combine(Tools.Root, "benchmarks", "bin", own.Parent!.Name, own.Name, "MiniMilvus.Benchmarks.dll");
 
@@ -15,10 +16,5 @@ public sealed class FeatureTableTests
         Assert.Contains("+ check: gRPC: search top 10 ", output, StringComparison.Ordinal);
         Assert.Contains("+ check: REST: import CSV ", output, StringComparison.Ordinal);
         Assert.Contains("+ check: provider: hybrid top 10 ", output, StringComparison.Ordinal);
-    }
-
-    private sealed class LongRunOnLinux : ITestCondition
-    {
-        public static string? SkipReason => Linux.SkipReason ?? new LongFactAttribute().Skip;
     }
 }

@@ -46,9 +46,10 @@ public sealed class FreshnessProgramTests : IDisposable
         Assert.Equal(["1 log", "4 logs"], bills.Select(s => s[4]).Order(StringComparer.Ordinal));
     }
 
-    [ConditionalFact<PidNamespace>]
+    [Fact]
     public async Task Builds_are_measured_side_by_side_and_named_in_the_report()
     {
+        Assert.SkipUnless(await TargetOptions.CanContainAsync(), "requires the right to create a PID namespace");
         var (code, errors) = await RunAsync(
             "--quick", "--repeats", "1", "--only", "engines,stations", "--rows", "500", "--seconds", "1", "--backends", "container",
             "--bucket-latency", "1", "--server", $"minimilvus,other={ServerProgram.Own}");
@@ -62,9 +63,10 @@ public sealed class FreshnessProgramTests : IDisposable
     }
 
     /// <summary>Under root, PostgreSQL runs as another user, who may be unable to read its installation.</summary>
-    [LongFact("redis-server", "pg_config")]
+    [Fact(Explicit = true)]
     public async Task Other_engines_keep_their_rows_through_a_runbook()
     {
+        Tools.Require("redis-server", "pg_config");
         string[] targets = Environment.IsPrivilegedProcess ? ["redis-aof"] : ["redis-aof", "pgvector-standby", "pgvector-remote-apply"];
 
         var (code, errors) = await RunAsync("runbook", "expiry", "--window", "320", "--targets", string.Join(',', targets));
@@ -93,9 +95,10 @@ public sealed class FreshnessProgramTests : IDisposable
         Assert.All(Directory.GetFiles(Folder), file => Assert.DoesNotContain("hunter2", File.ReadAllText(file)));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task Interrupt_leaves_a_partial_report_and_no_processes_or_data()
     {
+        Tools.RequireLinux();
         using var process = Start("--only", "stations", "--backends", "quorum", "--repeats", "100", "--quick");
         var errors = process.StandardError.ReadToEndAsync();
         while (await process.StandardOutput.ReadLineAsync().WaitAsync(s_timeMax) is { } line && !line.Contains("repeat 2"))

@@ -9,9 +9,10 @@ public sealed class ProcessTreeTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public void File_that_is_mapped_four_times_counts_once()
     {
+        Tools.RequireLinux();
         var (path, process) = (Path.Combine(_folder.Path, "file"), new ProcessTree(Environment.ProcessId));
         using var file = MemoryMappedFile.CreateFromFile(path, FileMode.CreateNew, null, FileBytes);
         var views = Enumerable.Range(0, 4).Select(_ => file.CreateViewAccessor()).ToList();

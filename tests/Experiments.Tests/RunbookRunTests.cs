@@ -78,9 +78,10 @@ public sealed class RunbookRunTests : IDisposable
             new("burst", new("fake"), 1, series, time, metric, value);
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task Own_server_keeps_every_row_through_a_freeze_and_a_kill_during_writes()
     {
+        Tools.RequireLinux();
         var program = new SampleProgram("Freshness", "", (_, _) => []) { Experiments = [], Commands = o => [new RunbookCommand(o)] };
         var code = await program.InvokeAsync(
             ["runbook", "expiry", "--window", "320", "--turnovers", "1", "--searches", "10", "--warm-up", "1", "--output", _output.Path]);
@@ -103,9 +104,10 @@ public sealed class RunbookRunTests : IDisposable
         Assert.Empty(await client.ListCollectionsAsync());
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task Server_at_an_address_is_crashed_by_the_commands_of_the_user()
     {
+        Tools.RequireLinux();
         await using var server = await MiniMilvusServer.StartAsync(TestHost.In(Path.Combine(_output.Path, "db")), CancellationToken.None);
         var file = Path.Combine(_output.Path, "calls");
         var run = RunAt(server.GrpcAddress) with { StopCommand = $"echo stop >> '{file}'", StartCommand = $"echo start >> '{file}'" };

@@ -1,2 +1,2 @@
 // What a case allocates is measured over the process, so cases run one after the other.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Xunit.v3.Parallelization(Mode = Xunit.Sdk.ParallelMode.None)]

@@ -7,7 +7,7 @@ using MiniMilvus.Host.Tests.Subscriptions;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Open streams, retries and shared limits on a server with several users.</summary>
-public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
+public sealed class AccessChangeTests : IAsyncLifetime
 {
     private const string Ann = "ann:password";
 
@@ -23,7 +23,7 @@ public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
         },
     };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _server.InitializeAsync();
         await _server.CreateAsync("c", shards: 1);
@@ -32,10 +32,9 @@ public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
             "roles/grant_privilege_v2", new { roleName = "writer", privilege = "CollectionReadWrite", collectionName = "c" });
     }
 
-    public Task DisposeAsync() => _server.DisposeAsync();
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await _server.DisposeAsync();
         _http.Dispose();
         _limit.Dispose();
     }

@@ -20,9 +20,9 @@ public sealed class AnalyzerUpgradeTests : IAsyncLifetime
     private readonly RestServer _server = new();
     private readonly TemporaryFolder _archive = new();
 
-    public Task InitializeAsync() => _server.StartFromAsync("analyzer-version-1.zip", _archive.Path);
+    public async ValueTask InitializeAsync() => await _server.StartFromAsync("analyzer-version-1.zip", _archive.Path);
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _server.DisposeAsync();
         _archive.Delete();

@@ -13,7 +13,7 @@ using MiniMilvus.Transport;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>A node's side of its session, over real connections.</summary>
-public sealed class CoordinatorSessionTests : IAsyncLifetime, IDisposable
+public sealed class CoordinatorSessionTests : IAsyncDisposable
 {
     private const long NodeId = 7;
     private readonly CancellationTokenSource _stop = new(TimeSpan.FromMinutes(1));
@@ -60,19 +60,14 @@ public sealed class CoordinatorSessionTests : IAsyncLifetime, IDisposable
         Assert.Equal(NodeId, await NextAsync(successor));
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _stop.Cancel();
         foreach (var server in _servers)
         {
             await server.DisposeAsync();
         }
-    }
 
-    public void Dispose()
-    {
         _connections.Dispose();
         _stop.Dispose();
     }

@@ -30,10 +30,10 @@ public sealed class CycleTests : IAsyncLifetime
     private static readonly int[][] s_queries = [[1, 1]];
     private readonly RestServer _server = new();
 
-    public Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var (options, second) = (TestHost.In(_server.Folder), TimeSpan.FromSeconds(1));
-        return _server.StartAsync(options with
+        await _server.StartAsync(options with
         {
             Common = options.Common with { RetentionDuration = second },
             Proxy = options.Proxy with { SubscriptionResumeWindow = second, SubscriberReportInterval = second },
@@ -41,7 +41,7 @@ public sealed class CycleTests : IAsyncLifetime
         }, ServerHooks.None);
     }
 
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
     public async Task Cycles_of_every_kind_leave_no_objects_behind()

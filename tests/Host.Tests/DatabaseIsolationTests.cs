@@ -17,7 +17,7 @@ namespace MiniMilvus.Host.Tests;
 /// Sends every RPC and REST route as a user who has every privilege on one database: once addressing another database, and once addressing
 /// names and ids that do not exist. The two responses must be the same, and the other database must not change.
 /// </summary>
-public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
+public sealed partial class DatabaseIsolationTests : IAsyncLifetime
 {
     private const string Login = $"{User}:tenant password";
     private const string Hidden = "hidden_db";
@@ -32,7 +32,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
 
     private MilvusService.MilvusServiceClient Grpc => new(_channel);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await SecuredServer.StartAsync();
         _channel = GrpcChannel.ForAddress(_server.Address, new() { HttpHandler = new SocketsHttpHandler { UseProxy = false } });
@@ -46,9 +46,11 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
         await CreateAsync(Hidden, "hidden_rows", "hidden_alias");
     }
 
-    public void Dispose() => _channel.Dispose();
-
-    public async Task DisposeAsync() => await _server.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _server.DisposeAsync();
+        _channel.Dispose();
+    }
 
     [Fact]
     [Trait("Speed", "Slow")]

@@ -18,9 +18,9 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
 
     private RestoreRequest Resume => new(Backup, _target.Server.GrpcAddress, null, null, IsCheck: false) { Resumes = true };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
-        await Task.WhenAll(_source.InitializeAsync(), _target.InitializeAsync());
+        await Task.WhenAll(_source.InitializeAsync().AsTask(), _target.InitializeAsync().AsTask());
         await _source.GetAsync("databases/create", """{"dbName": "shop"}""");
         foreach (var (database, first) in new[] { ("default", 1), ("shop", 5) })
         {
@@ -35,9 +35,9 @@ public sealed class DeploymentBackupTests : IAsyncLifetime
         await _source.PostAsync("entities/delete", "books", "'filter': 'id in [1, 9]'");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(_source.DisposeAsync(), _target.DisposeAsync());
+        await Task.WhenAll(_source.DisposeAsync().AsTask(), _target.DisposeAsync().AsTask());
         _folder.Delete();
     }
 

@@ -25,7 +25,7 @@ public sealed class DerivedDamageTests : IAsyncLifetime
 
     private string Segments => Path.Combine(_before.Folder, "objects", "segments");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _before.StartAsync(Options, ServerHooks.None);
         await _before.PostAsync("collections/create", "docs", """
@@ -49,7 +49,7 @@ public sealed class DerivedDamageTests : IAsyncLifetime
         await _before.Server.DisposeAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _after.DisposeAsync();
         await _before.DisposeAsync();

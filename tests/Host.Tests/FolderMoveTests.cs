@@ -29,7 +29,7 @@ public sealed class FolderMoveTests : IAsyncLifetime
 
     private ServerHooks Hooks => new() { Bucket = _bucket };
 
-    public Task InitializeAsync() => ServeAsync(Local, async server =>
+    public async ValueTask InitializeAsync() => await ServeAsync(Local, async server =>
     {
         await server.PostAsync("collections/create", "books", $"'dimension': {Dimension}, 'params': {{'consistencyLevel': 'Strong'}}");
         await InsertAsync(server, Rows);
@@ -39,10 +39,10 @@ public sealed class FolderMoveTests : IAsyncLifetime
         await InsertAsync(server, 10);
     });
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _folder.Delete();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

@@ -12,7 +12,7 @@ public sealed class FullEtcdTests : IAsyncLifetime
     private readonly SubscriptionServer _server = new();
     private readonly Etcd _etcd = new(new MemoryMetaStore(TimeProvider.System));
 
-    public Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         // Timestamps remain available, and every append needs a new log segment.
         _server.Configure = options => options with
@@ -23,10 +23,10 @@ public sealed class FullEtcdTests : IAsyncLifetime
             Woodpecker = options.Woodpecker with { SegmentBlocksMax = 1, MetadataAttemptsMax = 2 },
         };
         _server.Hooks = new() { SharedMeta = _etcd };
-        return _server.InitializeAsync();
+        await _server.InitializeAsync();
     }
 
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
     public async Task Server_reports_the_fault_and_keeps_reading_while_a_log_waits_to_roll_over() // (Q8, D7)

@@ -13,9 +13,9 @@ public sealed class HiddenCollectionTests : IAsyncLifetime
 
     private readonly SubscriptionServer _server = SecuredUsers.NewServer();
 
-    public Task InitializeAsync() => _server.InitializeAsync();
+    public ValueTask InitializeAsync() => _server.InitializeAsync();
 
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData(false, 0)]

@@ -15,14 +15,14 @@ public sealed class HistoryAccessTests : IAsyncLifetime
     private static readonly string s_login = SecuredUsers.LoginOf(Ann);
     private readonly SubscriptionServer _server = SecuredUsers.NewServer();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _server.InitializeAsync();
         await _server.AddUserAsync(Ann);
         await _server.CreateAsync("c", shards: 1);
     }
 
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData("grant")]

@@ -6,7 +6,7 @@ using MiniMilvus.Storage;
 
 namespace MiniMilvus.Host.Tests;
 
-public sealed class LinkRelayTests : IAsyncLifetime, IDisposable
+public sealed class LinkRelayTests : IAsyncDisposable
 {
     private readonly TcpListener _store = new(IPAddress.Loopback, 0);
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
@@ -97,12 +97,9 @@ public sealed class LinkRelayTests : IAsyncLifetime, IDisposable
     public void Link_that_cannot_exist_is_rejected(string node, string peer) =>
         Assert.Equal(ErrorKind.Invalid, Assert.Throws<MiniMilvusException>(() => _cuts.Cut(node, peer, isRefused: false)).Kind);
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _relay.DisposeAsync().AsTask();
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await _relay.DisposeAsync();
         _sockets.ForEach(socket => socket.Dispose());
         _store.Dispose();
         _deadline.Dispose();

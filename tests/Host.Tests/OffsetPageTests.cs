@@ -5,16 +5,14 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Pages of approximate searches in two shards, on vectors without clusters, where every index misses neighbors.</summary>
-public sealed class OffsetPageTests : IAsyncLifetime
+public sealed class OffsetPageTests : IAsyncDisposable
 {
     private const int Rows = 8000, Dimension = 96, Limit = 5, Pages = 8;
 
     private readonly RestServer _server = new();
     private readonly Random _random = new(1);
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData("HNSW", "resident")]
@@ -73,7 +71,7 @@ public sealed class OffsetPageTests : IAsyncLifetime
                 options with { StorageType = StorageType.Remote, QueryNode = new() { SegmentIdleTimeout = TimeSpan.Zero } },
                 new() { Bucket = new MemoryObjectStore() }),
             "unindexed" => _server.StartAsync(options with { QueryNode = options.QueryNode with { GraphStepRows = 1 << 24 } }, new()),
-            _ => _server.InitializeAsync(),
+            _ => _server.InitializeAsync().AsTask(),
         };
     }
 

@@ -12,7 +12,7 @@ using static MiniMilvus.Host.Tests.Compatibility.SampleRequests;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Nodes stop and join while their successors are held back, and no call fails (Q9).</summary>
-public sealed class PlannedStopTests : IAsyncLifetime, IDisposable
+public sealed class PlannedStopTests : IAsyncLifetime
 {
     private readonly RestServer _entry = new();
     private readonly MemoryMetaStore _meta = new(TimeProvider.System);
@@ -33,7 +33,7 @@ public sealed class PlannedStopTests : IAsyncLifetime, IDisposable
         Coordinator = new() { PChannels = 1, FailoverTimeout = TimeSpan.FromSeconds(10) },
     };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _watch = (_catalog = new CatalogView(_meta, TimeProvider.System)).RunAsync(_limit.Token);
         await _entry.StartAsync(Options with { Roles = Roles.Coordinator | Roles.Proxy }, _hooks with { SharedMeta = _meta });
@@ -46,7 +46,7 @@ public sealed class PlannedStopTests : IAsyncLifetime, IDisposable
         await UntilAsync(v => v.Replicas.Values.Any(s => s.Replicas.Any(r => r.Answers) && v.DataNodeOf(s.Channel.PChannel) is not null));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _released.TrySetResult();
         foreach (var node in Enumerable.Reverse(_nodes))
@@ -57,10 +57,6 @@ public sealed class PlannedStopTests : IAsyncLifetime, IDisposable
         await _entry.DisposeAsync();
         _limit.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _watch);
-    }
-
-    public void Dispose()
-    {
         _limit.Dispose();
         _meta.Dispose();
     }

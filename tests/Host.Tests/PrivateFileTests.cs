@@ -13,11 +13,12 @@ public sealed class PrivateFileTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [ConditionalTheory<Linux>]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)] // As a mounted volume, or a folder from mkdir.
     public async Task Other_accounts_cannot_read_a_new_data_folder_or_backup(bool foldersExist)
     {
+        Tools.RequireLinux();
         string[] folders = [.. ((string[])["data", "one", "all"]).Select(name => Path.Combine(_folder.Path, name))];
         if (foldersExist)
         {

@@ -9,7 +9,7 @@ public sealed class RestMemberTests(RestServer server) : IClassFixture<RestServe
     private const string Rrf = "'rerank': {'strategy': 'rrf'}";
 
     /// <summary>Row n has the vector [n, 0]. The odd rows belong to owner 1, and the rows 3 and 4 are in partition p.</summary>
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if ((await DoAsync("collections/has", "'timeout': 9")).GetProperty("data").GetProperty("has").GetBoolean())
         {
@@ -22,7 +22,7 @@ public sealed class RestMemberTests(RestServer server) : IClassFixture<RestServe
         await DoAsync("entities/insert", $"'data': [{Rows(3, 2)}], 'partitionName': 'p'");
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Theory]
     [InlineData("hybrid_search", "'filter': 'owner == 1', 'search': [{" + Near + "}], " + Rrf, "1 3")]

@@ -24,7 +24,7 @@ public sealed class RestServer : IAsyncLifetime
 
     internal global::Grpc.Core.CallInvoker Invoker => _channel.CreateCallInvoker();
 
-    public Task InitializeAsync() => StartAsync(TestHost.In(_folder.Path), ServerHooks.None);
+    public async ValueTask InitializeAsync() => await StartAsync(TestHost.In(_folder.Path), ServerHooks.None);
 
     internal async Task StartAsync(HostOptions options, ServerHooks hooks)
     {
@@ -34,7 +34,7 @@ public sealed class RestServer : IAsyncLifetime
         Grpc = new MilvusService.MilvusServiceClient(_channel);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         Http.Dispose();
         _channel.Dispose();

@@ -8,7 +8,6 @@ using MiniMilvus.Maintenance.Commands;
 using MiniMilvus.Segments.Backups;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -9,7 +9,7 @@ namespace MiniMilvus.Host.Tests;
 /// <summary>Which password opens a server, how a lost one is replaced, and what a failed login leaves behind.</summary>
 [CollectionDefinition(nameof(RootPasswordTests), DisableParallelization = true)] // Meters are global to the process.
 [Collection(nameof(RootPasswordTests))]
-public sealed class RootPasswordTests : IAsyncLifetime
+public sealed class RootPasswordTests : IAsyncDisposable
 {
     private const string Configured = "the configured one", Chosen = "the chosen one";
     private readonly TemporaryFolder _folder = new();
@@ -17,11 +17,9 @@ public sealed class RootPasswordTests : IAsyncLifetime
 
     private string Data => Path.Combine(_folder.Path, "data");
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
-        await (_server?.DisposeAsync() ?? Task.CompletedTask);
+        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         _folder.Delete();
     }
 
@@ -140,7 +138,7 @@ public sealed class RootPasswordTests : IAsyncLifetime
 
     private async Task StartAsync(SecurityOptions security)
     {
-        await (_server?.DisposeAsync() ?? Task.CompletedTask);
+        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         _server = null;
         var server = new RestServer();
         await server.StartAsync(TestHost.In(Data) with { Security = security }, ServerHooks.None with { ExportsTelemetry = true });

@@ -3,7 +3,7 @@ using MiniMilvus.Host.Security;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>An in-process coordinator that requires mutual TLS and accepts the secrets "current" and "alternate".</summary>
-public sealed class SecuredCoordinator : IAsyncLifetime, IDisposable
+public sealed class SecuredCoordinator : IAsyncLifetime
 {
     private readonly TemporaryFolder _folder = new();
     private MiniMilvusServer _server = null!;
@@ -18,17 +18,16 @@ public sealed class SecuredCoordinator : IAsyncLifetime, IDisposable
 
     internal CertificateFolder Certificates { get; } = new();
 
-    public async Task InitializeAsync() => _server = await MiniMilvusServer.StartAsync(
+    public async ValueTask InitializeAsync() => _server = await MiniMilvusServer.StartAsync(
         With(Certificates) with
         {
             Roles = Roles.Coordinator, DataFolder = _folder.Path, RoleSecret = "current", AlternateRoleSecret = "alternate",
         },
         default);
 
-    public async Task DisposeAsync() => await _server.DisposeAsync();
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await _server.DisposeAsync();
         Certificates.Dispose();
         _folder.Delete();
     }

@@ -11,14 +11,12 @@ namespace MiniMilvus.Host.Tests;
 /// The read options that the proxy implements, in each segment state, against a plain scan. The query node's options are covered by its
 /// DifferentialTests.
 /// </summary>
-public sealed class SegmentStateTests : IAsyncLifetime
+public sealed class SegmentStateTests : IAsyncDisposable
 {
     private readonly SortedDictionary<long, Row> _rows = [];
     private readonly RestServer _server = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData("resident")]
@@ -28,7 +26,15 @@ public sealed class SegmentStateTests : IAsyncLifetime
     {
         var options = TestHost.In(_server.Folder);
         var cold = options with { StorageType = StorageType.Remote, QueryNode = new() { SegmentIdleTimeout = TimeSpan.Zero } };
-        await (flushed == "cold" ? _server.StartAsync(cold, new() { Bucket = new MemoryObjectStore() }) : _server.InitializeAsync());
+        if (flushed == "cold")
+        {
+            await _server.StartAsync(cold, new() { Bucket = new MemoryObjectStore() });
+        }
+        else
+        {
+            await _server.InitializeAsync();
+        }
+
         var schema = Schema();
         schema.Fields.Add(new Contracts.Wire.Schema.FieldSchema { Name = "shelf", DataType = Contracts.Wire.Schema.DataType.Int64 });
         var source = await new SampleRequests("source").LoadedAsync(_server, schema);

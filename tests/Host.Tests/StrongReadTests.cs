@@ -13,13 +13,13 @@ public sealed class StrongReadTests : IAsyncLifetime
     private readonly HeldBucket _bucket = new();
     private readonly SampleRequests _requests = new("c");
 
-    public Task InitializeAsync() =>
-        _server.StartAsync(TestHost.In(_server.Folder) with { StorageType = StorageType.Remote }, new() { Bucket = _bucket });
+    public async ValueTask InitializeAsync() =>
+        await _server.StartAsync(TestHost.In(_server.Folder) with { StorageType = StorageType.Remote }, new() { Bucket = _bucket });
 
-    public Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _bucket.Released.TrySetResult();
-        return _server.DisposeAsync();
+        await _server.DisposeAsync();
     }
 
     [Theory, InlineData(1), InlineData(4)]

@@ -53,9 +53,10 @@ public sealed class TailTests(RestServer server) : IClassFixture<RestServer>, ID
         Assert.Contains("unknown", error.Message, StringComparison.Ordinal);
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task Process_exits_silently_with_code_0_when_its_pipe_is_closed_or_it_is_terminated()
     {
+        Tools.RequireLinux();
         await CreateAsync("piped");
         await InsertAsync("piped", 7);
         await RunAsync(tail => tail.StandardOutput.Close());

@@ -47,11 +47,12 @@ public sealed class ToolPeerTests : IDisposable
             "no brokers", Assert.Throws<FormatException>(() => ToolPeers.PulsarRate("no brokers")).Message, StringComparison.Ordinal);
     }
 
-    [ConditionalTheory<Linux>]
+    [Theory]
     [InlineData("kafka-producer-perf-test")]
     [InlineData("kafka-producer-perf-test.sh")]
     public async Task Kafkas_tool_is_asked_for_acks_of_all_replicas(string tool)
     {
+        Tools.RequireLinux();
         var asked = await RunAsync(tool, Kafka, "kafka=broker:9092");
         Assert.Equal(
         [
@@ -62,9 +63,10 @@ public sealed class ToolPeerTests : IDisposable
         ], asked);
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task Pulsars_tool_is_asked_for_as_much_as_it_can()
     {
+        Tools.RequireLinux();
         var asked = await RunAsync("pulsar-perf", Pulsar, "pulsar=broker:6650");
         Assert.Equal(
         [

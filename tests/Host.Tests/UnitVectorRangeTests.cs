@@ -8,7 +8,7 @@ using static MiniMilvus.Host.Tests.Compatibility.SampleRequests;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Range searches that end at the score of an exact match, which rounding can exceed.</summary>
-public sealed class UnitVectorRangeTests : IAsyncLifetime
+public sealed class UnitVectorRangeTests : IAsyncDisposable
 {
     private const int Rows = 40;
 
@@ -16,9 +16,7 @@ public sealed class UnitVectorRangeTests : IAsyncLifetime
 
     private readonly RestServer _server = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData("IP", false)]
@@ -29,7 +27,15 @@ public sealed class UnitVectorRangeTests : IAsyncLifetime
     {
         var options = TestHost.In(_server.Folder);
         var cold = options with { StorageType = StorageType.Remote, QueryNode = new() { SegmentIdleTimeout = TimeSpan.Zero } };
-        await (isCold ? _server.StartAsync(cold, new() { Bucket = new MemoryObjectStore() }) : _server.InitializeAsync());
+        if (isCold)
+        {
+            await _server.StartAsync(cold, new() { Bucket = new MemoryObjectStore() });
+        }
+        else
+        {
+            await _server.InitializeAsync();
+        }
+
         var random = new Random(1);
         var vectors = Enumerable.Range(0, Rows).Select(_ => UnitVector(random)).ToList();
         await CreateAsync(metric, vectors);

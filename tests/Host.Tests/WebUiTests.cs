@@ -7,25 +7,24 @@ using MiniMilvus.LiveView.Events;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>The page at /webui/ over HTTP: what it sends, and whom it refuses.</summary>
-public sealed class WebUiTests : IAsyncLifetime, IDisposable
+public sealed class WebUiTests : IAsyncLifetime
 {
     private readonly TemporaryFolder _folder = new();
     private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false });
     private MiniMilvusServer _server = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var options = TestHost.In(_folder.Path);
         _server = await MiniMilvusServer.StartAsync(options, default);
         _http.BaseAddress = new Uri($"http://{_server.HttpAddress}");
     }
 
-    public void Dispose() => _http.Dispose();
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _server.DisposeAsync();
         _folder.Delete();
+        _http.Dispose();
     }
 
     [Fact]

@@ -36,9 +36,11 @@ public sealed unsafe class QueryPreparationTests
     }
 
     /// <summary>Else a graph would answer otherwise on another machine.</summary>
-    [Avx512Theory, InlineData(64), InlineData(384), InlineData(768)]
+    [Theory, InlineData(64), InlineData(384), InlineData(768)]
+    [Trait("Speed", "Slow"), Trait("Processor", "AVX-512")]
     public void Wide_registers_prepare_a_query_to_the_bit_as_narrow_ones_do(int padded)
     {
+        Assert.SkipUnless(Avx512F.IsSupported, "requires a processor with AVX-512");
         float[] values = Values(padded), other = [.. values];
         sbyte[] codes = new sbyte[padded], otherCodes = new sbyte[padded];
         byte[] entries = new byte[4 * padded], otherEntries = new byte[4 * padded];
@@ -57,12 +59,6 @@ public sealed unsafe class QueryPreparationTests
         Assert.Equal(other, values);
         Assert.Equal(otherCodes, codes);
         Assert.Equal(otherEntries, entries);
-    }
-
-    [AttributeUsage(AttributeTargets.Method)]
-    private sealed class Avx512TheoryAttribute : TheoryAttribute
-    {
-        public Avx512TheoryAttribute() => Skip = Avx512F.IsSupported ? null : "not applicable: requires a processor with AVX-512";
     }
 
     private static float[] Values(int count)

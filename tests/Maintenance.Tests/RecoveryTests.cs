@@ -19,9 +19,9 @@ public sealed class RecoveryTests : IAsyncLifetime
 
     private LoggedWorld _world = null!;
 
-    public async Task InitializeAsync() => _world = await LoggedWorld.StartAsync();
+    public async ValueTask InitializeAsync() => _world = await LoggedWorld.StartAsync();
 
-    public async Task DisposeAsync() => await _world.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _world.DisposeAsync();
 
     [Theory]
     [InlineData(true), InlineData(false)]

@@ -3,7 +3,7 @@ using MiniMilvus.Mutations;
 
 if (args is ["--worker", var assembly])
 {
-    TestWorker.Serve(assembly);
+    await TestWorker.ServeAsync(assembly);
     Environment.Exit(0); // A failed test may have left a foreground thread running.
 }
 

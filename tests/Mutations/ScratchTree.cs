@@ -69,7 +69,8 @@ internal sealed class ScratchTree(TimeSpan timeout, CancellationToken ct) : IDis
 
     private void Build(string root, string[] folders, params string[] options)
     {
-        var solution = new { path = $"{root}/MiniMilvus.sln", projects = folders.Select(p => $"{p}/{Path.GetFileName(p)}.csproj") };
+        var projects = folders.Select(p => Path.GetRelativePath("tests", $"{p}/{Path.GetFileName(p)}.csproj"));
+        var solution = new { path = $"{root}/tests/Everything.sln", projects };
         var filter = $"{Root}/mutations.slnf";
         File.WriteAllText(filter, JsonSerializer.Serialize(new { solution }));
         Run(root, "dotnet", ["build", filter, "-c:Release", "-v:q", "-p:ShouldUnsetParentConfigurationAndPlatform=false", .. options]);

@@ -18,7 +18,7 @@ public sealed class AccessTests : IAsyncLifetime
     private const string Reader = "reader";
     private readonly Harness _world = new();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Ok(await _world.Service.CreateCredential(
             new CreateCredentialRequest { Username = Ann, Password = Base64("ann reads") }, _world.Call()));
@@ -26,7 +26,7 @@ public sealed class AccessTests : IAsyncLifetime
         Ok(await _world.Service.OperateUserRole(new OperateUserRoleRequest { Username = Ann, RoleName = Reader }, _world.Call()));
     }
 
-    public Task DisposeAsync() => _world.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     [Fact]
     public async Task A_password_is_kept_as_a_salted_hash_and_only_the_right_one_logs_in()

@@ -40,7 +40,7 @@ public sealed class GrantTests : IAsyncLifetime
 
     private readonly Harness _world = new();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _world.Meta.TransactAsync([], [new MetaOperation.Put(CatalogKeys.Access, Encoding.UTF8.GetBytes(Stored))], default);
         foreach (var database in new[] { "a", "b" })
@@ -53,7 +53,7 @@ public sealed class GrantTests : IAsyncLifetime
         Ok(await _world.Service.CreateAlias(new CreateAliasRequest { CollectionName = "books", Alias = "current" }, _world.Call()));
     }
 
-    public Task DisposeAsync() => _world.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     [Fact]
     public async Task Grants_are_listed_by_object_and_privilege_not_by_age()

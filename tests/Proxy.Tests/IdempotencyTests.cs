@@ -14,14 +14,12 @@ using Operation = MiniMilvus.Contracts.Wire.Schema.FieldPartialUpdateOp.Types.Op
 namespace MiniMilvus.Proxy.Tests;
 
 /// <summary>The proxy's part of S14.</summary>
-public sealed class IdempotencyTests : IAsyncLifetime
+public sealed class IdempotencyTests : IAsyncDisposable
 {
     private const int Shards = 3;
     private readonly Harness _world = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync() => await _world.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _world.DisposeAsync();
 
     [Theory]
     [InlineData("insert", false)]

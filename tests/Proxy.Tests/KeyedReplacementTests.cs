@@ -6,16 +6,14 @@ using static MiniMilvus.Proxy.Tests.Wire;
 namespace MiniMilvus.Proxy.Tests;
 
 /// <summary>S14 and S19 together: a replacement with an idempotency key that one of three shards does not accept at first.</summary>
-public sealed class KeyedReplacementTests : IAsyncLifetime
+public sealed class KeyedReplacementTests : IAsyncDisposable
 {
     private const int Shards = 3, RowCount = 12;
     private readonly Harness _world = new();
 
     public static TheoryData<int, bool> Cases => new() { { 0, false }, { 1, false }, { 2, false }, { 0, true }, { 2, true } };
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync() => await _world.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _world.DisposeAsync();
 
     [Theory, MemberData(nameof(Cases))]
     public async Task Repeat_after_a_conflict_returns_the_timestamp_of_the_last_write(int shard, bool isAutoId)

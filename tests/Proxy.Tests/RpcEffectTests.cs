@@ -49,9 +49,9 @@ public sealed class RpcEffectTests : IAsyncLifetime
 
     private static IEnumerable<MethodDescriptor> Rpcs => MilvusService.Descriptor.Methods.Concat(SubscriptionService.Descriptor.Methods);
 
-    public async Task InitializeAsync() => Ok(await _world.Service.CreateCollection(Create("books"), _world.Call()));
+    public async ValueTask InitializeAsync() => Ok(await _world.Service.CreateCollection(Create("books"), _world.Call()));
 
-    public Task DisposeAsync() => _world.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     [Fact]
     public void Every_rpc_that_is_not_reserved_for_administrators_is_classified_once()

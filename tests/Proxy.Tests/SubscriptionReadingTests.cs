@@ -23,13 +23,13 @@ public sealed class SubscriptionReadingTests : IAsyncLifetime
     private readonly List<LogMerge> _merges = [];
     private SharedTails.Lease _lease = null!;
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         _lease = new SharedTails(channel => new SharedTail(channel, _logs, _logs, _logs, _time, NullLogger.Instance)).Open([s_a, s_b]);
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var merge in _merges)
         {

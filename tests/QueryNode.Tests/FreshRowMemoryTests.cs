@@ -6,7 +6,6 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Growing;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.QueryNode.Tests;
 

@@ -27,9 +27,10 @@ public sealed class IndexOpenerTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [ConditionalFact<Populate>]
+    [Fact]
     public async Task No_flipped_bit_or_overwritten_block_changes_an_answer()
     {
+        RequirePopulate();
         var random = new Random(1);
         foreach (string kind in SampleIndex.Kinds)
         {
@@ -55,9 +56,10 @@ public sealed class IndexOpenerTests : IDisposable
         }
     }
 
-    [ConditionalFact<Populate>]
+    [Fact]
     public async Task File_that_is_truncated_under_its_mapping_is_an_error()
     {
+        RequirePopulate();
         foreach (var kind in new[] { "graph", "sparse" })
         {
             await WriteAsync(kind);
@@ -68,9 +70,10 @@ public sealed class IndexOpenerTests : IDisposable
         }
     }
 
-    [ConditionalFact<Populate>]
+    [Fact]
     public async Task Damaged_or_stale_table_is_replaced_and_changes_no_answer()
     {
+        RequirePopulate();
         var expected = await WriteAsync("graph");
         var table = (await _store.GetAsync(Key + ".blocks", default)).ToArray();
         Overwrite(Key + ".blocks", 100, [1, 2, 3]);
@@ -85,9 +88,10 @@ public sealed class IndexOpenerTests : IDisposable
         Assert.NotEqual(table, (await _store.GetAsync(Key + ".blocks", default)).ToArray());
     }
 
-    [ConditionalFact<Populate>]
+    [Fact]
     public async Task Search_that_finds_damage_has_the_segment_reloaded_and_the_index_discarded()
     {
+        RequirePopulate();
         await using var world = await World.ReadyAsync();
         world.Insert(10, [.. Enumerable.Range(0, 300).Select(key => (long)key)]);
         var record = await world.WriteFilesAsync(1);
@@ -170,9 +174,6 @@ public sealed class IndexOpenerTests : IDisposable
         RandomAccess.Write(file, bytes, at);
     }
 
-    private sealed class Populate : ITestCondition
-    {
-        public static string? SkipReason =>
-            OperatingSystem.IsLinux() && Environment.OSVersion.Version >= new Version(5, 14) ? null : "needs Linux 5.14";
-    }
+    private static void RequirePopulate() =>
+        Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.OSVersion.Version >= new Version(5, 14), "requires Linux 5.14");
 }

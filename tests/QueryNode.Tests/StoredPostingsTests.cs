@@ -28,7 +28,7 @@ public sealed class StoredPostingsTests : IAsyncLifetime
     private SegmentRecord _record = null!;
     private SealedSegment _segment = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _world = await World.StartAsync(run: false);
         var field = new FieldSchema { Id = s_sparse, Name = "s", Type = DataType.SparseFloatVector };
@@ -45,7 +45,7 @@ public sealed class StoredPostingsTests : IAsyncLifetime
         _segment.Postings = SegmentPostings.Of(_collection.Schema);
     }
 
-    public async Task DisposeAsync() => await _world.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _world.DisposeAsync();
 
     [Fact]
     public async Task Stored_postings_are_searched_without_a_build_and_are_freed_with_the_segment()

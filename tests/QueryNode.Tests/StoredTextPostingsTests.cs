@@ -34,7 +34,7 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
     private SegmentRecord _record = null!;
     private SealedSegment _segment = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _world = await World.StartAsync(run: false);
         _collection = _world.Record with { Schema = World.Schema with { Fields = World.Schema.Fields.Add(s_field) } };
@@ -45,7 +45,7 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
         _segment.Postings = SegmentPostings.Of(_collection.Schema);
     }
 
-    public async Task DisposeAsync() => await _world.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _world.DisposeAsync();
 
     [Fact]
     public async Task Stored_postings_serve_a_segment_and_its_fork_without_a_build_and_are_freed_with_them()

@@ -14,7 +14,7 @@ using MiniMilvus.Rag.Store;
 namespace MiniMilvus.Rag.Tests;
 
 /// <summary>Embeddings and chat against a mock of an OpenAI-compatible server.</summary>
-public sealed class EndpointTests : IAsyncLifetime, IDisposable
+public sealed class EndpointTests : IAsyncLifetime
 {
     private const string Sentence = "Hold the knob for ten seconds.";
 
@@ -26,11 +26,13 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
 
     public EndpointTests() => _endpoints = new ModelEndpoints(_environment.GetValueOrDefault, _warnings.Add, _time);
 
-    public Task InitializeAsync() => _mock.StartAsync();
+    public async ValueTask InitializeAsync() => await _mock.StartAsync();
 
-    public async Task DisposeAsync() => await _mock.DisposeAsync();
-
-    public void Dispose() => _endpoints.Dispose();
+    public async ValueTask DisposeAsync()
+    {
+        await _mock.DisposeAsync();
+        _endpoints.Dispose();
+    }
 
     [Theory]
     [InlineData(false)]

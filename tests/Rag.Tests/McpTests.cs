@@ -11,18 +11,31 @@ public sealed class McpTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [ConditionalFact<NodeSdk>]
-    public Task Agents_share_a_store_over_stdio_and_HTTP_and_survive_its_owner() => RunScenarioAsync("shared", s_sample);
+    [Fact]
+    public Task Agents_share_a_store_over_stdio_and_HTTP_and_survive_its_owner()
+    {
+        Tools.RequireNodeSdk();
+        return RunScenarioAsync("shared", s_sample);
+    }
 
-    [ConditionalFact<LongWithSdk>]
-    public Task Agents_on_two_collections_survive_repeated_failovers() => RunScenarioAsync("failovers", s_sample);
+    [Fact(Explicit = true)]
+    public Task Agents_on_two_collections_survive_repeated_failovers()
+    {
+        Tools.RequireNodeSdk();
+        return RunScenarioAsync("failovers", s_sample);
+    }
 
-    [ConditionalFact<LongWithSdk>]
-    public Task Data_folders_that_start_together_on_one_port_stay_separate() => RunScenarioAsync("separate", s_sample);
+    [Fact(Explicit = true)]
+    public Task Data_folders_that_start_together_on_one_port_stay_separate()
+    {
+        Tools.RequireNodeSdk();
+        return RunScenarioAsync("separate", s_sample);
+    }
 
-    [ConditionalFact<LongWithSdk>]
+    [Fact(Explicit = true)]
     public async Task The_installed_tool_finds_the_users_store_from_any_folder()
     {
+        Tools.RequireNodeSdk();
         var tools = Path.Combine(_folder.Path, "tools");
         await RunAsync("dotnet", "pack", Path.Combine(Tools.Root, "samples/Rag"), "-c", "Release", "--no-build", "-o", "packages");
         await RunAsync("dotnet", "tool", "install", "MiniMilvus.Rag", "--tool-path", tools, "--source", "packages");
@@ -42,10 +55,5 @@ public sealed class McpTests : IDisposable
         var (code, output) = await Tools.RunAsync(
             TimeSpan.FromMinutes(5), program, arguments, _folder.Path, ("MSBUILDDISABLENODEREUSE", "1"));
         Assert.True(code == 0, output);
-    }
-
-    private sealed class LongWithSdk : ITestCondition
-    {
-        public static string? SkipReason => new LongFactAttribute().Skip ?? NodeSdk.SkipReason;
     }
 }

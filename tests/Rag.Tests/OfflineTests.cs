@@ -33,9 +33,10 @@ public sealed partial class OfflineTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [ConditionalFact<NetworkNamespace>]
+    [Fact]
     public async Task Rag_sample_and_its_server_use_only_loopback()
     {
+        RequireNetworkNamespace();
         var (output, calls) = await TraceAsync([.. Sample("Rag"), "--documents", "documents", "--data", "data"], $"{Question}\n\n");
 
         Assert.Contains(Answer, output);
@@ -45,9 +46,10 @@ public sealed partial class OfflineTests : IDisposable
         Assert.Empty(_home.GetFiles("*", SearchOption.AllDirectories));
     }
 
-    [ConditionalFact<NetworkNamespace>]
+    [Fact]
     public async Task Minimal_sample_and_its_embedded_database_use_only_loopback()
     {
+        RequireNetworkNamespace();
         var (output, calls) = await TraceAsync([.. Sample("MinimalRag"), "documents", Question]);
 
         Assert.Contains(Answer, output);
@@ -55,9 +57,10 @@ public sealed partial class OfflineTests : IDisposable
         Assert.Empty(_home.GetFiles("*", SearchOption.AllDirectories));
     }
 
-    [ConditionalFact<NetworkNamespace>]
+    [Fact]
     public async Task Both_checks_detect_ONNX_Runtime_with_its_default_telemetry()
     {
+        RequireNetworkNamespace();
         var (_, calls) = await TraceAsync(
             ["env", $"DOTNET_STARTUP_HOOKS={typeof(StartupHook).Assembly.Location}", .. Sample("Rag"), "--help"]);
 
@@ -114,16 +117,10 @@ public sealed partial class OfflineTests : IDisposable
         return (output, await File.ReadAllLinesAsync(Path.Combine(_folder.Path, TraceFile)));
     }
 
-    private sealed class NetworkNamespace : ITestCondition
+    private static void RequireNetworkNamespace()
     {
-        public static string? SkipReason => OperatingSystem.IsLinux() ? Missing() : "not applicable: network namespaces need Linux";
-
-        private static string? Missing()
-        {
-            using var process = Process.Start(Isolated(["-o", "/dev/null", "true"]))!;
-            var error = process.StandardError.ReadToEnd();
-            process.WaitForExit();
-            return process.ExitCode == 0 ? null : $"needs strace, ip and user namespaces: {error.Trim()}";
-        }
+        Tools.RequireLinux();
+        var probe = Process.RunAndCaptureText(Isolated(["-o", "/dev/null", "true"]));
+        Assert.SkipUnless(probe.ExitStatus.ExitCode == 0, $"requires strace, ip and user namespaces: {probe.StandardError.Trim()}");
     }
 }

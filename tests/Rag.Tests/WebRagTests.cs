@@ -9,7 +9,7 @@ using MiniMilvus.Launcher;
 namespace MiniMilvus.Rag.Tests;
 
 /// <summary>Runs the WebRag sample against a mock model. PackageTests publishes a copy and tests its page.</summary>
-public sealed class WebRagTests : IAsyncLifetime, IDisposable
+public sealed class WebRagTests : IAsyncLifetime
 {
     private static readonly TimeSpan s_limit = TimeSpan.FromMinutes(2);
 
@@ -18,12 +18,11 @@ public sealed class WebRagTests : IAsyncLifetime, IDisposable
     private readonly DataFolder _folder = new();
     private readonly HttpClient _http = new() { Timeout = s_limit };
 
-    public Task InitializeAsync() => _mock.StartAsync();
+    public async ValueTask InitializeAsync() => await _mock.StartAsync();
 
-    public async Task DisposeAsync() => await _mock.DisposeAsync();
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await _mock.DisposeAsync();
         _http.Dispose();
         _folder.Dispose();
     }

@@ -17,9 +17,9 @@ public sealed class Browser : IAsyncLifetime
     private IBrowser? _browser;
     private IPage? _page;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
-        if (Chromium.Program is null)
+        if (!Chromium.IsInstalled)
         {
             return;
         }
@@ -76,7 +76,7 @@ public sealed class Browser : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_browser is not null)
         {
@@ -87,6 +87,7 @@ public sealed class Browser : IAsyncLifetime
 
     private async Task<IPage> OpenTabAsync()
     {
+        Chromium.Require();
         var context = await _browser!.NewContextAsync();
         context.SetDefaultTimeout(TimeoutMs);
         context.WebError += (_, error) => _errors.Enqueue(error.Error);

@@ -6,7 +6,7 @@ namespace MiniMilvus.RagPage.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class ConversationTests(Browser browser)
 {
-    [ChromiumFact]
+    [Fact]
     public Task Follow_up_keeps_its_subject_across_a_reload_until_a_new_subject_is_started() => browser.RunAsync(
         async world =>
         {
@@ -21,7 +21,7 @@ public sealed class ConversationTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Answer_streams_as_text_until_it_is_stopped_and_its_citations_and_prompt_open() => browser.RunAsync(
         async world =>
         {
@@ -47,7 +47,7 @@ public sealed class ConversationTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Escape_stops_an_answer_and_keeps_its_text() => browser.RunAsync(
         async world =>
         {
@@ -64,7 +64,7 @@ public sealed class ConversationTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Page_offers_a_model_and_follows_its_formatted_answer() => browser.RunAsync(
         async world =>
         {
@@ -83,7 +83,7 @@ public sealed class ConversationTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Quote_shows_its_heading_and_its_items() => browser.RunAsync(
         async world =>
         {

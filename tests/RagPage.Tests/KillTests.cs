@@ -6,7 +6,7 @@ namespace MiniMilvus.RagPage.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class KillTests(Browser browser)
 {
-    [ChromiumFact]
+    [Fact]
     public Task A_kill_is_shown_until_the_last_question_is_answered_again()
     {
         var restart = new TaskCompletionSource();
@@ -37,7 +37,7 @@ public sealed class KillTests(Browser browser)
             });
     }
 
-    [ChromiumFact]
+    [Fact]
     public Task Passages_lost_in_a_kill_are_reported() => browser.RunAsync(
         async world =>
         {
@@ -53,7 +53,7 @@ public sealed class KillTests(Browser browser)
             world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual));
         });
 
-    [ChromiumFact]
+    [Fact]
     public Task Server_that_was_already_running_cannot_be_killed_and_the_page_says_why() => browser.RunAsync(
         async world =>
         {

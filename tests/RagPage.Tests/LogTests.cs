@@ -8,7 +8,7 @@ namespace MiniMilvus.RagPage.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class LogTests(Browser browser)
 {
-    [ChromiumFact]
+    [Fact]
     public Task Live_log_is_served_from_the_origin_of_the_page() => browser.RunAsync(async world =>
     {
         var ports = new ConcurrentDictionary<int, string>();
@@ -20,7 +20,7 @@ public sealed class LogTests(Browser browser)
         Assert.Equal([world.Address.Port], ports.Keys);
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Folded_log_leaves_its_space_to_the_chat_and_stays_folded_after_a_reload() => browser.RunAsync(async world =>
     {
         var (fold, tape, chat) = (world.Page.Locator("#log-fold"), world.Page.Locator("#tape"), world.Page.Locator("#talk"));
@@ -39,7 +39,7 @@ public sealed class LogTests(Browser browser)
         await Expect(tape).ToBeVisibleAsync();
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Missing_live_log_is_reported_until_it_appears_and_questions_still_work() => browser.RunAsync(
         async world =>
         {

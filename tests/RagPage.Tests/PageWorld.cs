@@ -28,7 +28,7 @@ public sealed class PageWorld : IAsyncLifetime
     /// <summary>The browser tab that shows the page.</summary>
     public IPage Page { get; set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _log = await FakeLog.StartAsync();
         Server.State = Server.State with { HttpAddress = _log.Address };
@@ -39,7 +39,7 @@ public sealed class PageWorld : IAsyncLifetime
         _server = await PageServer.StartAsync(parts, port: 0, CancellationToken.None);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _server!.DisposeAsync();
         await _log!.DisposeAsync();

@@ -7,7 +7,7 @@ namespace MiniMilvus.RagPage.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class RemovalTests(Browser browser)
 {
-    [ChromiumFact]
+    [Fact]
     public Task Second_click_at_the_place_of_a_cross_changes_nothing_and_undo_restores_the_file() => browser.RunAsync(
         async world =>
         {
@@ -33,7 +33,7 @@ public sealed class RemovalTests(Browser browser)
         },
         AddFiles);
 
-    [ChromiumFact]
+    [Fact]
     public Task List_on_a_phone_stays_in_place_although_a_removal_changes_the_answer_and_the_document_above_it() => browser.RunAsync(
         async world =>
         {
@@ -51,7 +51,7 @@ public sealed class RemovalTests(Browser browser)
         },
         AddFiles);
 
-    [ChromiumFact]
+    [Fact]
     public Task Notices_jobs_and_new_files_do_not_move_the_list() => browser.RunAsync(
         async world =>
         {
@@ -67,7 +67,7 @@ public sealed class RemovalTests(Browser browser)
         },
         AddFiles);
 
-    [ChromiumFact]
+    [Fact]
     public Task Double_click_does_not_confirm_the_removal_of_a_source_and_undo_restores_only_its_last_files() => browser.RunAsync(
         async world =>
         {
@@ -84,7 +84,7 @@ public sealed class RemovalTests(Browser browser)
         },
         AddFiles);
 
-    [ChromiumFact]
+    [Fact]
     public Task Added_sentence_is_listed_and_can_be_removed_and_restored() => browser.RunAsync(async world =>
     {
         const string Sentence = "The <b>wombat</b> lives in room 12.";

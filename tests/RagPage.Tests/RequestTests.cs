@@ -11,9 +11,9 @@ public sealed class RequestTests : IAsyncLifetime
 {
     private readonly PageWorld _world = new();
 
-    public Task InitializeAsync() => _world.InitializeAsync();
+    public ValueTask InitializeAsync() => _world.InitializeAsync();
 
-    public Task DisposeAsync() => _world.DisposeAsync();
+    public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     [Theory]
     [InlineData("Host", "evil.example")]

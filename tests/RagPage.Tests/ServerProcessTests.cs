@@ -121,9 +121,9 @@ public sealed class ServerProcessTests(ServerProcessTests.Running running) : ICl
 
         internal ServerProcess Server { get; private set; } = null!;
 
-        public async Task InitializeAsync() => Server = await ServerProcess.StartAsync(Folder.Path, 0, 0, CancellationToken.None);
+        public async ValueTask InitializeAsync() => Server = await ServerProcess.StartAsync(Folder.Path, 0, 0, CancellationToken.None);
 
-        public async Task DisposeAsync()
+        public async ValueTask DisposeAsync()
         {
             await Server.DisposeAsync();
             Folder.Delete();

@@ -7,7 +7,7 @@ namespace MiniMilvus.RagPage.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class SourceTests(Browser browser)
 {
-    [ChromiumFact]
+    [Fact]
     public Task Dropped_files_are_listed_and_skipped_ones_share_one_line_that_expands() => browser.RunAsync(async world =>
     {
         await world.DropAsync(("manual.md", PageWorld.Manual), ("logo.png", "\u0089PNG"), ("photo.png", "\u0089PNG"));
@@ -22,7 +22,7 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (1)logo.pngUndophoto.png"]);
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Drop_reports_replaced_and_repeated_names() => browser.RunAsync(
         async world =>
         {
@@ -38,7 +38,7 @@ public sealed class SourceTests(Browser browser)
             world.Library.Add("dropped", "Dropped files", null, ("a.txt", "One"));
         });
 
-    [ChromiumFact]
+    [Fact]
     public Task File_that_is_dropped_after_its_folder_is_reported_as_a_second_copy() => browser.RunAsync(
         async world =>
         {
@@ -47,7 +47,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Add("dropped", "Dropped files", null, ("trip/plan.md", "We leave at nine")));
 
-    [ChromiumFact]
+    [Fact]
     public Task Failed_replacement_is_in_view_on_a_phone_and_is_not_reported_as_replaced() => browser.RunAsync(
         async world =>
         {
@@ -62,7 +62,7 @@ public sealed class SourceTests(Browser browser)
             world.Library.Reading = Task.FromException(new IOException("Not replaced."));
         });
 
-    [ChromiumFact]
+    [Fact]
     public Task Reason_for_an_unreadable_first_upload_is_in_view_on_a_phone() => browser.RunAsync(async world =>
     {
         await world.Page.SetViewportSizeAsync(360, 640);
@@ -72,7 +72,7 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".skipped strong")).ToBeVisibleAsync();
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Warning_of_a_reader_is_shown_with_its_file() => browser.RunAsync(async world =>
     {
         world.Library.Warning = "struck text is left out";
@@ -80,7 +80,7 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".files .warning")).ToHaveTextAsync("struck text is left out");
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Hundreds_of_dropped_files_all_arrive() => browser.RunAsync(async world =>
     {
         await world.DropAsync([.. Enumerable.Range(0, 200).Select(i => ($"note-{i}.txt", $"Sentence number {i}"))]);
@@ -88,7 +88,7 @@ public sealed class SourceTests(Browser browser)
         Assert.Equal(200, world.Library.Sources.Single().Files.Select(f => f.Path).Distinct().Count());
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task A_chosen_folder_keeps_its_paths_and_leaves_out_hidden_files() => browser.RunAsync(async world =>
     {
         var folder = new TemporaryFolder();
@@ -100,7 +100,7 @@ public sealed class SourceTests(Browser browser)
         folder.Delete();
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task The_buttons_open_the_dialogs_and_chosen_files_are_read() => browser.RunAsync(async world =>
     {
         await world.Page.RunAndWaitForFileChooserAsync(() => world.Page.GetByText("Add your files").ClickAsync());
@@ -113,7 +113,7 @@ public sealed class SourceTests(Browser browser)
         await world.Page.RunAndWaitForFileChooserAsync(() => world.Page.GetByText("or a folder", exact).ClickAsync());
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Progress_is_shown_while_files_are_read_and_reading_can_be_stopped()
     {
         var reading = new TaskCompletionSource();
@@ -130,7 +130,7 @@ public sealed class SourceTests(Browser browser)
             world => world.Library.Reading = reading.Task);
     }
 
-    [ChromiumFact]
+    [Fact]
     public Task Drop_has_one_row_even_if_its_job_is_announced_before_the_upload_is_acknowledged() => browser.RunAsync(
         async world =>
         {
@@ -148,7 +148,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Reading = new TaskCompletionSource().Task);
 
-    [ChromiumFact]
+    [Fact]
     public Task Failed_job_shows_its_error_until_it_is_dismissed() => browser.RunAsync(
         async world =>
         {
@@ -159,7 +159,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Reading = Task.FromException(new IOException("The disk is full.")));
 
-    [ChromiumFact]
+    [Fact]
     public Task Oversized_file_is_reported_by_name_and_the_others_are_indexed() => browser.RunAsync(async world =>
     {
         await world.DropAsync(("film.txt", new string('x', PageWorld.FileBytesMax + 1)), ("a.txt", "One"));
@@ -169,7 +169,7 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator("#notices")).ToBeEmptyAsync();
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Only_ticked_sources_are_searched() => browser.RunAsync(
         async world =>
         {
@@ -184,7 +184,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", "/home/me/manuals", ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task Source_is_removed_only_after_confirmation() => browser.RunAsync(
         async world =>
         {
@@ -201,7 +201,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task Long_file_list_starts_collapsed_and_keeps_the_focus_when_the_sources_change() => browser.RunAsync(async world =>
     {
         world.Library.Add("m", "manuals", null);
@@ -217,7 +217,7 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".files li button").First).ToBeFocusedAsync();
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Local_folder_is_indexed_in_place_although_its_path_is_in_quotation_marks() => browser.RunAsync(async world =>
     {
         var folder = new TemporaryFolder();

@@ -9,7 +9,7 @@ public sealed class TalkTests(Browser browser)
 {
     private const string Markup = "<img src=x onerror=\"document.title='owned'\">";
 
-    [ChromiumFact]
+    [Fact]
     public Task Answer_is_highlighted_in_its_document_and_scrolled_into_view()
     {
         var filler = string.Concat(Enumerable.Repeat("A line about nothing at all.\n", 300));
@@ -27,7 +27,7 @@ public sealed class TalkTests(Browser browser)
     }
 
     /// <summary>The paragraphs are much taller than the height that the page assumes for text that is not rendered yet.</summary>
-    [ChromiumFact]
+    [Fact]
     public Task Highlight_stays_in_view_for_successive_answers_from_a_long_document_and_after_a_kill()
     {
         var filler = string.Join(' ', Enumerable.Repeat("A line of no use at all", 12));
@@ -60,7 +60,7 @@ public sealed class TalkTests(Browser browser)
         }
     }
 
-    [ChromiumFact]
+    [Fact]
     public Task Unsure_answer_is_labeled_and_muted_and_a_notice_is_shown() => browser.RunAsync(
         async world =>
         {
@@ -77,7 +77,7 @@ public sealed class TalkTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task A_citation_opens_by_keyboard_and_Escape_leads_back_to_it() => browser.RunAsync(
         async world =>
         {
@@ -94,7 +94,7 @@ public sealed class TalkTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task Highlight_follows_a_moved_sentence_and_a_deleted_one_is_reported() => browser.RunAsync(
         async world =>
         {
@@ -113,7 +113,7 @@ public sealed class TalkTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task Abstention_shows_the_nearest_passage_without_opening_it() => browser.RunAsync(
         async world =>
         {
@@ -126,7 +126,7 @@ public sealed class TalkTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task A_sentence_after_a_plus_is_found_by_the_next_question() => browser.RunAsync(async world =>
     {
         await world.AskAsync("+ The wombat lives in room 12.");
@@ -138,14 +138,14 @@ public sealed class TalkTests(Browser browser)
         await Expect(world.Page.Locator(".quote")).ToHaveTextAsync("The wombat lives in room 12.a sentence that you added");
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Plus_without_a_space_starts_a_question() => browser.RunAsync(async world =>
     {
         await world.AskAndWaitAsync("+44 20 7946 0000, whose number is that?");
         Assert.Empty(world.Library.Notes);
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task Markup_from_a_user_or_a_document_is_shown_as_text() => browser.RunAsync(async world =>
     {
         await world.DropAsync(($"{Markup}.txt", $"The wombat says {Markup}"));
@@ -160,7 +160,7 @@ public sealed class TalkTests(Browser browser)
         Assert.Equal("MiniMilvus: ask your documents", await world.Page.TitleAsync());
     });
 
-    [ChromiumFact]
+    [Fact]
     public Task The_keyboard_reaches_the_question_and_brings_the_last_one_back() => browser.RunAsync(
         async world =>
         {
@@ -178,7 +178,7 @@ public sealed class TalkTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task Reload_keeps_the_chat() => browser.RunAsync(
         async world =>
         {
@@ -189,7 +189,7 @@ public sealed class TalkTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task On_a_phone_nothing_is_wider_than_the_screen_and_a_citation_leads_down_to_the_document() => browser.RunAsync(
         async world =>
         {
@@ -204,7 +204,7 @@ public sealed class TalkTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [ChromiumFact]
+    [Fact]
     public Task On_small_screens_the_question_and_the_examples_come_before_the_files_and_the_log() => browser.RunAsync(
         async world =>
         {

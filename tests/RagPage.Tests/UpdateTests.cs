@@ -6,7 +6,7 @@ namespace MiniMilvus.RagPage.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class UpdateTests(Browser browser)
 {
-    [ChromiumFact]
+    [Fact]
     public Task Saved_file_shows_its_stages_and_updates_only_the_answers_that_changed() => browser.RunAsync(
         async world =>
         {
@@ -39,7 +39,7 @@ public sealed class UpdateTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Answers_from_the_built_in_pages_stay_when_a_drop_unticks_them() => browser.RunAsync(
         async world =>
         {
@@ -58,7 +58,7 @@ public sealed class UpdateTests(Browser browser)
         },
         world => world.Library.Add("documentation", "MiniMilvus", null, ("manual.md", "Rinse the filter weekly")));
 
-    [ChromiumFact]
+    [Fact]
     public Task Written_answers_are_not_asked_again_after_an_unrelated_drop() => browser.RunAsync(
         async world =>
         {
@@ -72,7 +72,7 @@ public sealed class UpdateTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Written_answer_survives_an_edit_elsewhere_and_a_failing_model_and_is_then_updated() => browser.RunAsync(
         async world =>
         {
@@ -98,7 +98,7 @@ public sealed class UpdateTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Answer_is_marked_while_its_source_is_unticked_and_follows_an_edit_made_in_the_meantime() => browser.RunAsync(
         async world =>
         {
@@ -117,7 +117,7 @@ public sealed class UpdateTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Answer_follows_an_edit_that_was_made_while_the_page_was_away() => browser.RunAsync(
         async world =>
         {
@@ -131,7 +131,7 @@ public sealed class UpdateTests(Browser browser)
         },
         AddManual);
 
-    [ChromiumFact]
+    [Fact]
     public Task Answer_from_an_unticked_folder_inside_a_ticked_one_is_marked() => browser.RunAsync(
         async world =>
         {
@@ -142,7 +142,7 @@ public sealed class UpdateTests(Browser browser)
         },
         world => world.Library.Add("m", "m", null, ("job/a.md", "Rinse the filter"), ("jobs.md", "Use soft water")));
 
-    [ChromiumFact]
+    [Fact]
     public Task Notice_about_indexing_goes_when_indexing_ends_and_the_answer_is_checked() => browser.RunAsync(
         async world =>
         {
@@ -162,7 +162,7 @@ public sealed class UpdateTests(Browser browser)
             world.Library.Status = new(false, PendingFiles: 1);
         });
 
-    [ChromiumFact]
+    [Fact]
     public Task Timing_bar_fits_a_phone_leaves_the_question_free_and_stays_closed_until_the_next_change() => browser.RunAsync(
         async world =>
         {

@@ -14,7 +14,7 @@ public sealed partial class WholeSampleTests(Browser browser)
     private const string Sentence = "The key of the boat house hangs behind the barometer.";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(180);
 
-    [ChromiumFact]
+    [Fact]
     public async Task A_dropped_file_answers_a_question_and_does_so_again_after_a_kill()
     {
         var folder = new TemporaryFolder();

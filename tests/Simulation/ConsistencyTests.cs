@@ -1,6 +1,3 @@
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
-
 namespace MiniMilvus.Simulation;
 
 [Collection(nameof(Simulation))]
@@ -8,12 +5,12 @@ namespace MiniMilvus.Simulation;
 [Trait("Slices", "All")]
 public sealed class ConsistencyTests(ITestOutputHelper output)
 {
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Histories_of_all_levels_keep_their_guarantees() =>
         WorldProcess.Run(output, ["consistency", .. WorldProcess.Seeds(4, whenLong: 200)]);
 
     /// <summary>Q20.</summary>
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Iterators_return_every_unchanged_row_once() =>
         WorldProcess.Run(output, ["iterators", .. WorldProcess.Seeds(8, whenLong: 400)]);
 }

@@ -1,7 +1,5 @@
 using System.Globalization;
 using MiniMilvus.Simulation.Exploration;
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
 
@@ -22,17 +20,17 @@ public sealed class ExplorationTests(ITestOutputHelper output)
     public static TheoryData<string, int> OnObjects =>
         Plots((Plot.Takeover, 0, false), (Plot.TakeoverDuringRoll, 0, false), (Plot.Race, 0, true), (Plot.TakeoverDuringRoll, 1, true));
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [MemberData(nameof(OnADisk))]
     public void Every_interleaving_on_a_disk_keeps_acked_entries_and_excludes_older_writers(string plot, int faults) =>
         Explore(Place.Local, plot, faults);
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [MemberData(nameof(OnObjects))]
     public void Every_interleaving_on_objects_keeps_acked_entries_and_excludes_older_writers(string plot, int faults) =>
         Explore(Place.Objects, plot, faults);
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [MemberData(nameof(OnObjects))]
     public void Every_interleaving_under_a_lock_keeps_acked_entries_and_excludes_older_writers(string plot, int faults) =>
         Explore(Place.LockedObjects, plot, faults);

@@ -1,6 +1,4 @@
 using MiniMilvus.Simulation.Faults;
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
 
@@ -13,10 +11,10 @@ public sealed class ForkTests(ITestOutputHelper output)
     /// <summary>In a short run, each kind of fault starts at another step, so that together they strike about every 22nd.</summary>
     public static IEnumerable<object[]> Faults => FaultKinds.All.Select((kind, i) => new object[] { kind, 1 + (22 * i) });
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Forks_match_their_models_under_faults() => WorldProcess.Run(output, ["forks", .. WorldProcess.Seeds(1)]);
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [MemberData(nameof(Faults))]
     public void Fault_during_a_snapshot_fork_or_drop_loses_and_leaks_nothing(string kind, int first) =>
         WorldProcess.Run(output, ["fork-steps", kind, .. WorldProcess.Steps(first, 179)]);

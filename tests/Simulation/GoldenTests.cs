@@ -1,6 +1,4 @@
 using MiniMilvus.Simulation.Golden;
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
 
@@ -18,7 +16,7 @@ public sealed class GoldenTests(ITestOutputHelper output)
     public static TheoryData<string> Exercises =>
         [.. Directory.GetFiles(ExerciseFolder, "*.script").Select(f => Path.GetFileNameWithoutExtension(f)).Order(StringComparer.Ordinal)];
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [InlineData("tick")]
     [InlineData("cut")]
     [InlineData("delete")]
@@ -40,7 +38,7 @@ public sealed class GoldenTests(ITestOutputHelper output)
         WorldProcess.Run(output, "golden", file, $"{Worlds}");
     }
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [MemberData(nameof(Exercises))]
     [Trait("Speed", "Slow")]
     public void Solution_of_an_exercise_is_what_happens(string exercise)

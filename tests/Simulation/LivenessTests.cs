@@ -1,6 +1,4 @@
 using MiniMilvus.Simulation.Liveness;
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
 
@@ -23,12 +21,12 @@ public sealed class LivenessTests(ITestOutputHelper output)
 
     public static TheoryData<string> Scenarios => [.. WorldProcess.IsLong ? Selection.All().Select(run => $"{run}") : s_short];
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [MemberData(nameof(Scenarios))]
     public void Cluster_makes_progress_while_faults_last(string scenario) =>
         WorldProcess.Run(output, "liveness", "1", "1", $"^{scenario}$");
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     [Trait("Slices", "All")]
     public void Repaired_core_makes_progress_after_random_faults() =>
         WorldProcess.Run(output, ["liveness", .. WorldProcess.Seeds(1, whenLong: 200), WorldProcess.IsLong ? "random" : "quorum random"]);

@@ -1,6 +1,4 @@
 using MiniMilvus.Simulation.Golden;
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
 
@@ -39,7 +37,7 @@ public sealed class PredictionTests(ITestOutputHelper output) : IDisposable
         Assert.Single(GoldenPredictions.Check("f", ["> first", "> second", "> did not run", "  z"], transcript).Errors);
     }
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Check_accepts_partial_predictions_except_in_a_golden_file()
     {
         Assert.Contains("1 prediction is correct", Check("mine.script", "  sees a", exitCode: 0), StringComparison.Ordinal);

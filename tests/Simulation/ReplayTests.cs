@@ -4,8 +4,6 @@ using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using MiniMilvus.Course.Replays;
 using MiniMilvus.Simulation.Golden;
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
 
@@ -28,7 +26,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [MemberData(nameof(Scripts))]
     public void Replay_has_every_step_and_refers_only_to_its_own_cells_and_nodes(string script)
     {
@@ -50,7 +48,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         }
     }
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Held_flush_is_in_flight_and_its_entry_is_lost_in_a_power_cut()
     {
         var steps = Save("Exercises/2-a-slow-disk.golden").Steps;
@@ -63,7 +61,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Empty(steps[^1].InFlight);
     }
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Stores_show_the_entries_on_their_own_disks()
     {
         var steps = Save("Exercises/9-two-stores-of-three.golden").Steps;
@@ -74,7 +72,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(CellState.Durable, steps[^1].Log.Single(c => c.Text == "c").State);
     }
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Failed_run_is_saved_with_a_verdict_at_the_step_that_failed()
     {
         var script = Path.Combine(_folder.Path, "hangs.script");
@@ -86,7 +84,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Contains(replay.Steps[^1].InFlight, m => m.From == "data node");
     }
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Verdict_names_the_first_violated_invariant()
     {
         var (recorder, state) = (new GoldenRecorder(), new ReplayState([], [], []));
@@ -98,7 +96,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(new ReplayVerdict(1, "W2", "acks come in log order", "0/4 follows 0/5"), recorder.Finish([], []).Replay.Verdict);
     }
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Page_cannot_overwrite_a_script()
     {
         var script = Path.Combine(_folder.Path, "mine.script");
@@ -108,7 +106,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Equal("> create 1 shard", File.ReadAllText(script));
     }
 
-    [ChromiumFact]
+    [Fact]
     public async Task Page_steps_forward_and_back()
     {
         const string Markup = "</script><b>c</b>";
@@ -148,7 +146,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
             WebUtility.HtmlDecode(Regex.Match(page, "<title>(.*?)</title>").Groups[1].Value).Split('|'));
     }
 
-    [ChromiumFact]
+    [Fact]
     public async Task Page_draws_panels_and_walks_through_a_search_and_text_stays_text()
     {
         const string Text = "</script><img>{{renderer.js}}";

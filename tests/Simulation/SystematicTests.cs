@@ -1,6 +1,4 @@
 using MiniMilvus.Simulation.Faults;
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
 
@@ -12,7 +10,7 @@ namespace MiniMilvus.Simulation;
 [Trait("Speed", "Slow")]
 public sealed class SystematicTests(ITestOutputHelper output)
 {
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [InlineData(FaultKinds.Cut, 15)]
     [InlineData(FaultKinds.CutAfter, 39)]
     [InlineData(FaultKinds.Torn, 9)]
@@ -25,9 +23,9 @@ public sealed class SystematicTests(ITestOutputHelper output)
     public void Fault_at_any_step_loses_no_acked_entry(string kind, int stride) =>
         WorldProcess.Run(output, ["steps", kind, .. WorldProcess.Steps(1, stride)]);
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Every_fault_strikes_every_station_where_it_applies() => WorldProcess.Run(output, "stations");
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Log_without_flushes_is_detected() => WorldProcess.Run(output, "mutant");
 }

@@ -1,6 +1,3 @@
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
-
 namespace MiniMilvus.Simulation;
 
 /// <summary>Forks at past times (F5). With MINIMILVUS_LONG=1, a hundred seeds.</summary>
@@ -9,7 +6,7 @@ namespace MiniMilvus.Simulation;
 [Trait("Slices", "All")]
 public sealed class UndoTests(ITestOutputHelper output)
 {
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     public void Fork_at_every_moment_of_the_retention_period_matches_the_model() =>
         WorldProcess.Run(output, ["undo", .. WorldProcess.Seeds(2, whenLong: 100)]);
 }

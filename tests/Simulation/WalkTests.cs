@@ -1,6 +1,4 @@
 using MiniMilvus.Simulation.Exploration;
-using MiniMilvus.Simulation.Scheduling;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Simulation;
 
@@ -12,24 +10,24 @@ namespace MiniMilvus.Simulation;
 [Trait("Speed", "Slow")]
 public sealed class WalkTests(ITestOutputHelper output)
 {
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     [Trait("Slices", "All")]
     public void Logs_on_objects_keep_every_invariant_under_faults() => Walk(Place.Objects);
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     [Trait("Slices", "All")]
     public void Logs_under_a_lock_keep_every_invariant_under_faults() => Walk(Place.LockedObjects);
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     [Trait("Slices", "All")]
     public void Logs_on_a_disk_keep_every_invariant_under_faults() => Walk(Place.Local);
 
-    [ConditionalFact<KnownThreadPool>]
+    [Fact]
     [Trait("Slices", "All")]
     public void Replicated_logs_keep_every_invariant_under_faults() =>
         WorldProcess.Run(output, ["quorum", .. WorldProcess.Seeds(20)]);
 
-    [ConditionalTheory<KnownThreadPool>]
+    [Theory]
     [InlineData(nameof(Place.Objects))]
     [InlineData(nameof(Place.LockedObjects))]
     [InlineData(nameof(Place.Local))]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
+using MiniMilvus.Simulation.Scheduling;
 
 namespace MiniMilvus.Simulation;
 
@@ -12,11 +13,20 @@ internal sealed class WorldWorker : IDisposable
 
     public WorldWorker()
     {
+        Assert.SkipWhen(KnownThreadPool.Problem is not null, $"{KnownThreadPool.Problem}");
         var start = new ProcessStartInfo("dotnet", [typeof(WorldWorker).Assembly.Location, "serve"])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+
+            // Unlike other processes of the tests, this one computes for minutes on one thread.
+            Environment =
+            {
+                ["DOTNET_TC_CallCountThreshold"] = "0x400",
+                ["DOTNET_TC_CallCountingDelayMs"] = "0",
+                ["DOTNET_gcConcurrent"] = "0",
+            },
         };
         _process = Process.Start(start) ?? throw new InvalidOperationException("dotnet did not start");
         _process.ErrorDataReceived += (_, line) =>

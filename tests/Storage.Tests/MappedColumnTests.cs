@@ -39,9 +39,10 @@ public sealed class MappedColumnTests : IDisposable
         Assert.True((await ReadAsync(column => column.ForScans)).Span.SequenceEqual(expected.Span));
     }
 
-    [ConditionalFact<Populate>]
+    [Fact]
     public async Task Only_the_blocks_in_use_are_read_and_an_unreadable_one_is_an_error()
     {
+        RequirePopulate();
         foreach (var kind in new[] { "floats", "text" })
         {
             var written = await WriteAsync(kind);
@@ -59,9 +60,13 @@ public sealed class MappedColumnTests : IDisposable
     }
 
     /// <summary>The kernel answers ENOMEM for an unmapped address, as it does when memory is short.</summary>
-    [ConditionalFact<Populate>]
-    public void Failure_to_populate_that_is_not_a_read_error_is_not_damage() => Assert.True(
-        MappedPages.TryPopulate(MemoryMarshal.CreateReadOnlySpan(ref Unsafe.AddByteOffset(ref Unsafe.NullRef<byte>(), 4096), 1)));
+    [Fact]
+    public void Failure_to_populate_that_is_not_a_read_error_is_not_damage()
+    {
+        RequirePopulate();
+        Assert.True(
+            MappedPages.TryPopulate(MemoryMarshal.CreateReadOnlySpan(ref Unsafe.AddByteOffset(ref Unsafe.NullRef<byte>(), 4096), 1)));
+    }
 
     private static Column Copy(Column column, int rows)
     {
@@ -102,8 +107,5 @@ public sealed class MappedColumnTests : IDisposable
         RandomAccess.Write(file, [(byte)(one[0] ^ 1)], at);
     }
 
-    internal sealed class Populate : ITestCondition
-    {
-        public static string? SkipReason => MappedPages.CanPopulate ? null : "needs Linux 5.14";
-    }
+    internal static void RequirePopulate() => Assert.SkipUnless(MappedPages.CanPopulate, "requires Linux 5.14");
 }

@@ -28,12 +28,13 @@ public sealed class ProcessMarkTests
     }
 
     /// <summary>Two containers have the same name, the same process ids and often the same second of birth.</summary>
-    [ConditionalTheory<Linux>]
+    [Theory]
     [InlineData("another-boot.pid:[4026531836].81042")]
     [InlineData("2026-11-21T16:32:53.9140547Z")] // as older versions wrote
     [InlineData("unknown")]
     public void Nobody_in_another_process_table_is_taken_for_dead_or_known_to_run(string life)
     {
+        Tools.RequireLinux();
         var mark = $"{ProcessMark.Self.Split('/')[0]}/999999/{life}";
         Assert.True(ProcessMark.IsAlive(mark));
         Assert.False(ProcessMark.IsRunning(mark));

@@ -16,7 +16,7 @@ using MiniMilvus.StreamingNode.Recovery;
 namespace MiniMilvus.StreamingNode.Tests;
 
 /// <summary>S14: a shard applies an idempotency key once.</summary>
-public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
+public sealed class ReceiptTests : IAsyncLifetime
 {
     private static readonly string s_prefix = ObjectPaths.ReceiptsPrefix(OwnerWorld.PChannel);
     private readonly MemoryObjectStore _objects = new();
@@ -30,13 +30,12 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
         Options = new() { IdempotencyKeysMax = 3, GeneratedKeysMax = 2, RecoveryCheckpointBytes = 2_000 },
     };
 
-    public static TheoryData<MessageBody[]> Appends => [[OwnerWorld.Rows(0, 2)], [OwnerWorld.Delete(0), OwnerWorld.Rows(0, 1)], []];
+    public static TheoryData<MessageBody[]> Appends =>
+        [new([OwnerWorld.Rows(0, 2)]), new([OwnerWorld.Delete(0), OwnerWorld.Rows(0, 1)]), new([])];
 
-    public async Task InitializeAsync() => _owner = await _world.OpenAsync();
+    public async ValueTask InitializeAsync() => _owner = await _world.OpenAsync();
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Theory]
     [MemberData(nameof(Appends))]

@@ -13,7 +13,7 @@ using MiniMilvus.StreamingNode.Recovery;
 
 namespace MiniMilvus.StreamingNode.Tests;
 
-public sealed class RecoveryCheckpointTests : IAsyncLifetime
+public sealed class RecoveryCheckpointTests : IAsyncDisposable
 {
     private const int CheckpointBytes = 2_000;
     private static readonly string s_key = ObjectPaths.RecoveryCheckpoint(OwnerWorld.PChannel);
@@ -25,9 +25,7 @@ public sealed class RecoveryCheckpointTests : IAsyncLifetime
 
     private OwnerWorld World { get; set; }
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync() => await World.DisposeAsync();
+    public async ValueTask DisposeAsync() => await World.DisposeAsync();
 
     [Theory]
     [InlineData(100)]

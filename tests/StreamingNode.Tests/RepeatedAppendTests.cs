@@ -15,7 +15,7 @@ public sealed class RepeatedAppendTests
 {
     private static readonly AppendId s_id = new(77, 1);
 
-    public static TheoryData<MessageBody[]> Appends => [[OwnerWorld.Rows(0, 2)], [OwnerWorld.Delete(0), OwnerWorld.Rows(0, 1)]];
+    public static TheoryData<MessageBody[]> Appends => [new([OwnerWorld.Rows(0, 2)]), new([OwnerWorld.Delete(0), OwnerWorld.Rows(0, 1)])];
 
     [Theory]
     [MemberData(nameof(Appends))]

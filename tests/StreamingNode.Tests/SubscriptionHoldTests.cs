@@ -9,7 +9,7 @@ using MiniMilvus.StreamingNode.Checkpoint;
 namespace MiniMilvus.StreamingNode.Tests;
 
 /// <summary>C5, on a log of 100-byte entries of which subscribers may hold 1,000 bytes.</summary>
-public sealed class SubscriptionHoldTests : IAsyncLifetime, IAsyncDisposable
+public sealed class SubscriptionHoldTests : IAsyncLifetime
 {
     private static readonly PChannel s_channel = new("p");
 
@@ -34,7 +34,7 @@ public sealed class SubscriptionHoldTests : IAsyncLifetime, IAsyncDisposable
             ], 1));
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var writer = await _log.OpenWriterAsync(s_channel.Name, new Term(1), default);
         var entries = Enumerable.Repeat<ReadOnlyMemory<byte>>(new byte[100], 30).ToArray();
@@ -45,8 +45,6 @@ public sealed class SubscriptionHoldTests : IAsyncLifetime, IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _log.DisposeAsync();
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Fact]
     public async Task Log_is_held_up_to_the_byte_limit_and_does_not_count_as_backlog()

@@ -11,7 +11,7 @@ namespace MiniMilvus.StreamingNode.Tests;
 /// <summary>S13: the owner rejects an append whose read is out of date.</summary>
 public sealed class WriteConflictTests
 {
-    public static TheoryData<MessageBody[]> WritesOfKey1 => [[Rows(1, 1)], [Delete(1)], [Delete(1), Rows(1, 1)]];
+    public static TheoryData<MessageBody[]> WritesOfKey1 => [new([Rows(1, 1)]), new([Delete(1)]), new([Delete(1), Rows(1, 1)])];
 
     [Theory]
     [MemberData(nameof(WritesOfKey1))]

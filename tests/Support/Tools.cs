@@ -20,10 +20,23 @@ public static class Tools
         (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
             .Any(folder => File.Exists(Path.Combine(folder, OperatingSystem.IsWindows() ? $"{tool}.exe" : tool)));
 
-    /// <summary>Names the first of the programs that is not installed. Null if all are.</summary>
-    public static string? SkipReason(params string[] programs) => programs.FirstOrDefault(tool => !IsOnPath(tool)) is { } missing
-        ? $"{missing} is not installed (./test.sh {(IsLong ? "--long " : "")}--install installs it)"
-        : null;
+    /// <summary>Skips the test unless all the programs are installed.</summary>
+    public static void Require(params string[] programs)
+    {
+        if (programs.FirstOrDefault(tool => !IsOnPath(tool)) is { } missing)
+        {
+            Assert.Skip($"{missing} is not installed (./test.sh {(IsLong ? "--long " : "")}--install installs it)");
+        }
+    }
+
+    public static void RequireLinux() => Assert.SkipUnless(OperatingSystem.IsLinux(), "requires Linux");
+
+    public static void RequireNodeSdk()
+    {
+        Require("node");
+        Assert.SkipUnless(Directory.Exists(Path.Combine(Root, "tests/EndToEnd/node/node_modules/@zilliz/milvus2-sdk-node")),
+            "the Node SDK is not installed (run npm ci in tests/EndToEnd/node; ./test.sh --install does)");
+    }
 
     /// <summary>For a program whose output and errors the test reads.</summary>
     public static ProcessStartInfo StartInfo(string program, IEnumerable<string> arguments, string folder = "") =>

@@ -25,7 +25,7 @@ public sealed class CheckoutTests : IDisposable
         var file = Path.Combine(clone.CreateSubdirectory(project).FullName, "Example.csproj");
         await File.WriteAllTextAsync(file, """<Project Sdk="Microsoft.NET.Sdk" />""");
 
-        var (code, output) = await Tools.RunAsync("dotnet", "msbuild", file, "-getItem:AdditionalFiles", "-getProperty:NoWarn");
+        var (code, output) = await Repository.RunAsync("dotnet", "msbuild", file, "-getItem:AdditionalFiles", "-getProperty:NoWarn");
 
         Assert.True(code == 0, output);
         var result = JsonElement.Parse(output);
@@ -45,16 +45,17 @@ public sealed class CheckoutTests : IDisposable
         File.WriteAllText(Path.Combine(project, "Example.csproj"), """<Project Sdk="Microsoft.NET.Sdk" />""");
         Array.ForEach(["Old", "New"], name => File.WriteAllText(Path.Combine(project, $"{name}.cs"), $"static   class {name};\n"));
 
-        var (_, output) = await Tests.Tools.RunAsync(
+        var (_, output) = await Tools.RunAsync(
             TimeSpan.FromMinutes(8), "dotnet", ["build", "-p:RunAnalyzers=true", "--disable-build-servers"], project);
 
         Assert.Matches(@"New\.cs\S+ error IDE0055", output);
         Assert.DoesNotContain("Old.cs", output);
     }
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Git_does_not_convert_line_endings_on_checkout()
     {
+        Tools.Require("git");
         string[] files = ["docker-entrypoint.sh", ".ci/run", "a.cs", "a.pdf", "a.csv", "a.golden"];
         File.Copy(Repository.Full(".gitattributes"), Path.Combine(_folder.FullName, ".gitattributes"));
         _folder.CreateSubdirectory(".ci");
@@ -62,7 +63,7 @@ public sealed class CheckoutTests : IDisposable
 
         foreach (var command in (string[][])[["init"], ["add", "."], ["checkout-index", "--all", "--prefix=copy/"]])
         {
-            var (code, output) = await Tools.RunAsync("git", ["-C", _folder.FullName, "-c", "core.autocrlf=true", .. command]);
+            var (code, output) = await Repository.RunAsync("git", ["-C", _folder.FullName, "-c", "core.autocrlf=true", .. command]);
             Assert.True(code == 0, output);
         }
 

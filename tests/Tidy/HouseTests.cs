@@ -5,10 +5,11 @@ namespace MiniMilvus.Tidy;
 /// <summary>What a visitor expects at the front door.</summary>
 public sealed class HouseTests
 {
-    [ToolFact("docker-compose")]
+    [Fact]
     public async Task The_compose_file_is_valid()
     {
-        var (code, output) = await Tools.RunAsync("docker-compose", "-f", "docker-compose.yml", "config", "-q");
+        Tools.Require("docker-compose");
+        var (code, output) = await Repository.RunAsync("docker-compose", "-f", "docker-compose.yml", "config", "-q");
         Assert.True(code == 0, output);
     }
 

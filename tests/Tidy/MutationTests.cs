@@ -30,13 +30,14 @@ public sealed class MutationTests
         select $"{patch}: {test}",
         "The project has no such class or method:");
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Every_patch_applies()
     {
+        Tools.Require("git");
         var stale = new List<string>();
         foreach (var patch in Repository.Files(Folder, ".patch"))
         {
-            if ((await Tools.RunAsync("git", "apply", "--check", patch)).Code != 0)
+            if ((await Repository.RunAsync("git", "apply", "--check", patch)).Code != 0)
             {
                 stale.Add(patch);
             }

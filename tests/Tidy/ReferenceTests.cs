@@ -94,12 +94,32 @@ public sealed class ReferenceTests
     }
 
     [Fact]
-    public void Every_project_is_in_the_solution_and_nothing_else()
+    public void Every_project_is_in_the_full_solution_and_nothing_else() =>
+        Assert.Equal(Projects.Order(), ProjectsOf("tests/Everything.sln").Order());
+
+    /// <summary>A referenced project that the solution lacks would be built a second time, with other properties.</summary>
+    [Fact]
+    public void Root_solution_has_its_test_projects_and_exactly_what_they_reference()
     {
-        var solution = Regex.Matches(Repository.Read("MiniMilvus.sln"), "\"([^\"]+\\.csproj)\"")
-            .Select(m => m.Groups[1].Value.Replace('\\', '/')).ToHashSet();
-        Repository.None(Projects.Where(p => !solution.Contains(p)), "Not in MiniMilvus.sln:");
-        Repository.None(solution.Where(p => !Repository.Has(p)), "MiniMilvus.sln names a project that is not there:");
+        var listed = ProjectsOf("MiniMilvus.sln").ToList();
+        var needed = listed.Where(project => Repository.Read(project).Contains("<IsTestProject>true")).ToList();
+        for (var next = 0; next < needed.Count; next++)
+        {
+            var references = XDocument.Load(Repository.Full(needed[next])).Descendants("ProjectReference")
+                .SelectMany(reference => ((string)reference.Attribute("Include")!).Split(';'));
+            needed.AddRange([.. references.Select(path => Beside(needed[next], path)).Except(needed)]);
+        }
+
+        Assert.Equal(needed.Order(), listed.Order());
+    }
+
+    private static IEnumerable<string> ProjectsOf(string solution) =>
+        Regex.Matches(Repository.Read(solution), "\"([^\"]+\\.csproj)\"").Select(match => Beside(solution, match.Groups[1].Value));
+
+    private static string Beside(string file, string path)
+    {
+        var full = Path.Combine(Repository.Full(file), "..", path.Replace('\\', '/'));
+        return Path.GetRelativePath(Repository.Root, full).Replace('\\', '/');
     }
 
     [Fact]

@@ -18,13 +18,17 @@ public sealed class ReleaseTests
     public void Repeated_versions_match_the_build(string file, string pattern) =>
         Assert.Equal(s_version, Regex.Match(Repository.Read(file), pattern).Groups[1].Value);
 
-    [ToolFact("actionlint")]
-    public Task Workflows_pass_actionlint() =>
-        RunAsync("actionlint", ["-shellcheck=", .. Repository.Files(".github/workflows", ".yml")]);
+    [Fact]
+    public Task Workflows_pass_actionlint()
+    {
+        Tools.Require("actionlint");
+        return RunAsync("actionlint", ["-shellcheck=", .. Repository.Files(".github/workflows", ".yml")]);
+    }
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Package_versions_rise_with_each_commit_after_a_tagged_release()
     {
+        Tools.Require("git");
         var folder = Directory.CreateTempSubdirectory();
         var targets = Path.Combine(folder.CreateSubdirectory("src").FullName, "Release.targets");
         try
@@ -60,9 +64,10 @@ public sealed class ReleaseTests
             ["msbuild", targets, "-t:SetPackageVersion", "-p:VersionPrefix=1.2.3;PackageVersion=1.2.3", "-getProperty:PackageVersion"]));
     }
 
-    [ConditionalFact<RestoredTools>]
+    [Fact]
     public void Notices_list_every_shipped_package_with_its_license()
     {
+        Assert.SkipUnless(s_toolAssets.All(Repository.Has), "the tools have not been restored");
         var rows = Repository.Read("THIRD-PARTY-NOTICES.md").Split('\n');
         Repository.None(
             s_toolAssets.SelectMany(ShippedPackages)
@@ -90,13 +95,8 @@ public sealed class ReleaseTests
 
     private static async Task<string> RunAsync(string program, string[] arguments)
     {
-        var (code, output) = await Tools.RunAsync(program, arguments);
+        var (code, output) = await Repository.RunAsync(program, arguments);
         Assert.True(code == 0, output);
         return output;
-    }
-
-    private sealed class RestoredTools : ITestCondition
-    {
-        public static string? SkipReason => s_toolAssets.All(Repository.Has) ? null : "not applicable until the whole solution is restored";
     }
 }

@@ -61,6 +61,9 @@ internal static class Repository
         }
     }
 
+    public static Task<(int Code, string Output)> RunAsync(string program, params string[] arguments) =>
+        Tools.RunAsync(TimeSpan.FromMinutes(2), program, arguments);
+
     private static string FindRoot()
     {
         for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)

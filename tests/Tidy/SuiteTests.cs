@@ -7,13 +7,12 @@ public sealed class SuiteTests
 
     [Fact]
     public void Every_test_project_and_script_has_one_row() => Assert.Equal(
-        Repository.Files("tests", ".csproj").Where(project => Repository.Read(project).Contains("Microsoft.NET.Test.Sdk"))
-            .Select(project => project.Split('/')[1]).Concat(["Arm", "Mutations", "Native", "Spec"]).Order(),
+        Repository.Files("tests", ".csproj").Where(project => Repository.Read(project).Contains("<IsTestProject>true"))
+            .Select(project => project.Split('/')[1]).Concat(["Arm", "Mutations", "Native", "Spec", "dotnet-test"]).Order(),
         s_rows.Select(row => row.Split(' ')[0]).Order());
 
     [Fact]
-    public void Every_row_has_a_slice_and_a_filter_that_the_script_can_negate() =>
-        Assert.All(s_rows, row => Assert.Matches(@"^[A-Z]\S+ +\d+ +[1-9]\d* +(-|\w+!?[=~][\w.-]+(&\w+!?[=~][\w.-]+)*)$", row));
+    public void Every_row_has_a_budget_and_a_slice() => Assert.All(s_rows, row => Assert.Matches(@"^\S+ +\d+ +[1-9]\d*$", row));
 
     [Fact]
     public void Shares_contain_each_case_once_whatever_the_order_of_discovery() => Assert.Equal(

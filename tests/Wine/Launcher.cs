@@ -1,12 +1,14 @@
+using System.Reflection;
+
 namespace MiniMilvus.Wine;
 
-/// <summary>Runs a program (<c>ASSEMBLY [ARGUMENT...]</c>) or its quick tests (<c>test ASSEMBLY [EXCLUDED_TEST...]</c>).</summary>
+/// <summary>Runs a program or a test suite on the Windows runtime beside it: <c>ASSEMBLY [ARGUMENT...]</c>.</summary>
 internal static class Launcher
 {
-    private static int Main(string[] args) => args is ["test", var suite, .. var excluded]
-        ? Arm.TestRunner.Run(
-            PathOf(suite), test => !test.Traits.ContainsKey("Speed") && !excluded.Contains(test.TestMethod.Method.Name))
-        : AppDomain.CurrentDomain.ExecuteAssembly(PathOf(args[0]), args[1..]);
-
-    private static string PathOf(string assembly) => Path.Combine(AppContext.BaseDirectory, assembly + ".dll");
+    private static int Main(string[] args)
+    {
+        var path = Path.Combine(AppContext.BaseDirectory, args[0] + ".dll");
+        Assembly.SetEntryAssembly(Assembly.LoadFrom(path)); // xunit looks for the tests there.
+        return AppDomain.CurrentDomain.ExecuteAssembly(path, args[1..]);
+    }
 }

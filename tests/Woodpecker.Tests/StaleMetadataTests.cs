@@ -13,7 +13,7 @@ using static MiniMilvus.Woodpecker.Tests.TestLog;
 namespace MiniMilvus.Woodpecker.Tests;
 
 /// <summary>Metadata that is older than the log's data is rejected (D2) and deletes nothing (D1).</summary>
-public sealed class StaleMetadataTests : IAsyncLifetime
+public sealed class StaleMetadataTests : IAsyncDisposable
 {
     private readonly SimulatedDisk _disk = new(TimeProvider.System, seed: 1);
     private readonly MemoryObjectStore _objects = new();
@@ -25,9 +25,7 @@ public sealed class StaleMetadataTests : IAsyncLifetime
 
     private MemoryMetaStore Current { get; } = new(TimeProvider.System);
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var log in _started)
         {

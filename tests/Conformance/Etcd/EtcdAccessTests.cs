@@ -1,11 +1,9 @@
-using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Etcd;
 
 namespace MiniMilvus.Conformance.Etcd;
 
 /// <summary>Users, passwords and certificates.</summary>
-[NeedsTool("etcd")]
 public sealed class EtcdAccessTests : EtcdScenario
 {
     private const string Password = "correct-horse-battery";

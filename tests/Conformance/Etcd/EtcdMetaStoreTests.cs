@@ -1,13 +1,11 @@
 using Etcdserverpb;
 using MiniMilvus.Conformance.Meta;
-using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Conformance.Etcd;
 
 /// <summary>A real etcd, shared by the tests: leases of one may run out during another.</summary>
-[NeedsTool("etcd")]
 public sealed class EtcdMetaStoreTests(EtcdFixture etcd) : MetaStoreConformance, IClassFixture<EtcdFixture>
 {
     private EtcdOptions? _options;

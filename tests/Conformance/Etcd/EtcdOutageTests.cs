@@ -1,13 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
-using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Conformance.Etcd;
 
 /// <summary>Servers that are killed, dead, silent, or not the ones that were meant.</summary>
-[NeedsTool("etcd")]
 public sealed class EtcdOutageTests : EtcdScenario
 {
     [Fact]

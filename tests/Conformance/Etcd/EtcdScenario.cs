@@ -5,7 +5,7 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Conformance.Etcd;
 
 /// <summary>Short ways to open stores, write, and follow watches; what was opened is closed with the test.</summary>
-public abstract class EtcdScenario : IAsyncDisposable, IAsyncLifetime
+public abstract class EtcdScenario : IAsyncLifetime
 {
     private readonly List<EtcdServer> _servers = [];
     private readonly List<EtcdMetaStore> _stores = [];
@@ -13,9 +13,7 @@ public abstract class EtcdScenario : IAsyncDisposable, IAsyncLifetime
 
     protected CancellationToken Soon => _soon.Token;
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {

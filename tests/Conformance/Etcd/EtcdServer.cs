@@ -30,6 +30,7 @@ public sealed class EtcdServer : IAsyncDisposable
     /// <param name="more">Further arguments of etcd.</param>
     public static async Task<EtcdServer> StartAsync(string scheme = "http", params string[] more)
     {
+        Tools.Require("etcd");
         var server = new EtcdServer(scheme, more);
         try
         {
@@ -70,13 +71,11 @@ public sealed class EtcdServer : IAsyncDisposable
 }
 
 /// <summary>One server for all tests of a class, started by the first that asks: a class whose tests are skipped starts none.</summary>
-public sealed class EtcdFixture : IAsyncLifetime
+public sealed class EtcdFixture : IAsyncDisposable
 {
     private EtcdServer? _server;
 
     public async Task<EtcdServer> ServerAsync() => _server ??= await EtcdServer.StartAsync();
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;
 }

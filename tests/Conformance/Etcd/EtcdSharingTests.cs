@@ -1,10 +1,8 @@
-using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Conformance.Etcd;
 
 /// <summary>Several stores on one etcd: of one deployment, and of several.</summary>
-[NeedsTool("etcd")]
 public sealed class EtcdSharingTests(EtcdFixture etcd) : EtcdScenario, IClassFixture<EtcdFixture>
 {
     [Fact]

@@ -1,13 +1,11 @@
 using System.Collections.Immutable;
 using Etcdserverpb;
-using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Conformance.Etcd;
 
 /// <summary>Ranges, transactions and watches that do not fit one message.</summary>
-[NeedsTool("etcd")]
 public sealed class EtcdSizeTests(EtcdFixture etcd) : EtcdScenario, IClassFixture<EtcdFixture>
 {
     private const int MiB = 1024 * 1024;

@@ -1,4 +1,4 @@
-using MiniMilvus.Conformance.Tools;
+using MiniMilvus.Conformance.Selection;
 using MiniMilvus.Conformance.Woodpecker;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Storage.Etcd;
@@ -9,7 +9,6 @@ using MiniMilvus.Woodpecker;
 namespace MiniMilvus.Conformance.Etcd;
 
 /// <summary>The log on a store without conditional puts, with its metadata and its lock in a real etcd.</summary>
-[NeedsTool("etcd")]
 [DiffersByStore]
 public sealed class LockedEtcdWoodpeckerTests(EtcdFixture etcd) : WoodpeckerConformance, IClassFixture<EtcdFixture>
 {
@@ -21,10 +20,10 @@ public sealed class LockedEtcdWoodpeckerTests(EtcdFixture etcd) : WoodpeckerConf
     protected override IWoodpecker Create(WoodpeckerOptions options, IStationSink stations, string writerId) =>
         new ObjectWoodpecker(_objects, LogMeta, options, Time, stations, writerId, ObjectFence.Lock);
 
-    public override async Task InitializeAsync() =>
+    public override async ValueTask InitializeAsync() =>
         _meta = await EtcdMetaStore.OpenAsync((await etcd.ServerAsync()).Options, TimeProvider.System, CancellationToken.None);
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         _meta!.Dispose();

@@ -31,9 +31,9 @@ public abstract partial class MetaStoreConformance : IAsyncLifetime
     /// <summary>Makes revisions below <paramref name="revision"/> unavailable to watches.</summary>
     protected abstract ValueTask CompactAsync(long revision);
 
-    public async Task InitializeAsync() => Store = await OpenAsync();
+    public async ValueTask InitializeAsync() => Store = await OpenAsync();
 
-    public Task DisposeAsync() => CloseAsync().AsTask();
+    public ValueTask DisposeAsync() => CloseAsync();
 
     protected string Key(string name) => _prefix + name;
 

@@ -21,9 +21,9 @@ public abstract class ObjectStoreConformance : IAsyncLifetime
 
     protected abstract ValueTask CloseAsync();
 
-    public async Task InitializeAsync() => Store = await OpenAsync();
+    public async ValueTask InitializeAsync() => Store = await OpenAsync();
 
-    public Task DisposeAsync() => CloseAsync().AsTask();
+    public ValueTask DisposeAsync() => CloseAsync();
 
     private string Key(string name) => _prefix + name;
 

@@ -24,13 +24,13 @@ public abstract class BucketWoodpeckerConformance(TestBucket bucket) : Woodpecke
 {
     private S3ObjectStore _objects = null!;
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         _objects = await S3ObjectStore.OpenAsync(await bucket.OptionsAsync(), TimeProvider.System, CancellationToken.None);
     }
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         await TestBucket.CleanAsync(_objects);
@@ -55,9 +55,12 @@ public abstract class BucketProbeConformance(TestBucket bucket)
         Assert.Empty(await store.ListAsync("", Never).ToListAsync());
     }
 
-    [ConditionalFact<PlainS3>]
+    /// <summary>Skipped for a user's bucket on a service that may support the conditional header of Alibaba OSS.</summary>
+    [Fact]
     public async Task A_header_that_the_server_has_not_heard_of_is_found_to_be_ignored()
     {
+        var profile = TestBucket.ForeignOptions?.Profile.Name;
+        Assert.SkipUnless(profile is null or "generic" or "minio" or "s3", $"not applicable to the profile {profile}");
         var options = await bucket.OptionsAsync();
         var asOss = options with
         {
@@ -77,14 +80,5 @@ public abstract class BucketProbeConformance(TestBucket bucket)
         Assert.Contains("test-access", e.Message, StringComparison.Ordinal);
         Assert.Contains(options.Bucket, e.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("not-the-secret", e.ToString(), StringComparison.Ordinal);
-    }
-
-    /// <summary>Skipped for a user's bucket on a service that may support the conditional header of Alibaba OSS.</summary>
-    private sealed class PlainS3 : ITestCondition
-    {
-        public static string? SkipReason =>
-            TestBucket.ForeignOptions is { Profile.Name: not ("generic" or "minio" or "s3") and var profile }
-                ? $"not applicable to the profile {profile}"
-                : null;
     }
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text;
 using System.Text.RegularExpressions;
-using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;
@@ -9,7 +8,6 @@ using MiniMilvus.Storage.S3;
 namespace MiniMilvus.Conformance.S3;
 
 /// <summary>D3: only the store's own answer counts. Each test runs against MinIO behind a faulty gateway.</summary>
-[NeedsTool("minio")]
 [Collection(MinioBucketTests.Name)]
 public sealed class GatewayTests(MinioBucket bucket)
 {

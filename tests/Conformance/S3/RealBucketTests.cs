@@ -1,18 +1,13 @@
-using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.Conformance.S3;
 
-[NeedsTool("radosgw", Unless = TestBucket.Variable)]
 [Collection(TestBucketTests.Name)]
 public sealed class RealBucketObjectStoreTests(TestBucket bucket) : BucketObjectStoreConformance(bucket);
 
-[NeedsTool("radosgw", Unless = TestBucket.Variable)]
 [Collection(TestBucketTests.Name)]
-[DiffersByStore]
 public sealed class RealBucketWoodpeckerTests(TestBucket bucket) : BucketWoodpeckerConformance(bucket);
 
-[NeedsTool("radosgw", Unless = TestBucket.Variable)]
 [Collection(TestBucketTests.Name)]
 public sealed class RealBucketProbeTests(TestBucket bucket) : BucketProbeConformance(bucket);
 

@@ -1,4 +1,4 @@
-using MiniMilvus.Conformance.Tools;
+using MiniMilvus.Conformance.Selection;
 using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.Conformance.S3;
@@ -8,6 +8,7 @@ public sealed class MinioBucket : TestBucket
 {
     protected override async Task<(S3Options Options, IAsyncDisposable? Server)> StartAsync()
     {
+        Tools.Require("minio");
         var server = await MinioServer.StartAsync();
         return (server.Options, server);
     }
@@ -19,15 +20,12 @@ public sealed class MinioBucketTests : ICollectionFixture<MinioBucket>
     public const string Name = "a real MinIO";
 }
 
-[NeedsTool("minio")]
 [Collection(MinioBucketTests.Name)]
 public sealed class RealMinioObjectStoreTests(MinioBucket bucket) : BucketObjectStoreConformance(bucket);
 
-[NeedsTool("minio")]
 [Collection(MinioBucketTests.Name)]
 [DiffersByStore]
 public sealed class RealMinioWoodpeckerTests(MinioBucket bucket) : BucketWoodpeckerConformance(bucket);
 
-[NeedsTool("minio")]
 [Collection(MinioBucketTests.Name)]
 public sealed class RealMinioProbeTests(MinioBucket bucket) : BucketProbeConformance(bucket);

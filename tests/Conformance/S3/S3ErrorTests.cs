@@ -15,16 +15,16 @@ public sealed class S3ErrorTests : IAsyncLifetime
     private FakeS3 _fake = null!;
     private S3ObjectStore _store = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _fake = (await FakeS3.StartAsync()).As(S3Profile.S3);
         _store = await S3ObjectStore.OpenAsync(_fake.Options(S3Profile.S3), _time, Never);
     }
 
-    public Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _store.Dispose();
-        return _fake.DisposeAsync().AsTask();
+        await _fake.DisposeAsync().AsTask();
     }
 
     [Theory]

@@ -1,5 +1,5 @@
 using MiniMilvus.Conformance.Objects;
-using MiniMilvus.Conformance.Tools;
+using MiniMilvus.Conformance.Selection;
 using MiniMilvus.Conformance.Woodpecker;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Storage.Objects;
@@ -41,14 +41,14 @@ public sealed class S3WoodpeckerOnFakeTests : WoodpeckerConformance
     private FakeS3 _fake = null!;
     private S3ObjectStore _objects = null!;
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         _fake = (await FakeS3.StartAsync()).As(S3Profile.Oss);
         _objects = await S3ObjectStore.OpenAsync(_fake.Options(S3Profile.Oss), TimeProvider.System, CancellationToken.None);
     }
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         _objects.Dispose();

@@ -32,9 +32,9 @@ public sealed class S3ProfileTests : IAsyncLifetime
         }
     }
 
-    public async Task InitializeAsync() => _fake = await FakeS3.StartAsync();
+    public async ValueTask InitializeAsync() => _fake = await FakeS3.StartAsync();
 
-    public Task DisposeAsync() => _fake.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _fake.DisposeAsync();
 
     [Theory]
     [MemberData(nameof(ProfilesAndServers))]

@@ -8,7 +8,7 @@ namespace MiniMilvus.Conformance.S3;
 /// The variable has settings with semicolons between: profile=minio;endpoint=http://127.0.0.1:9000;bucket=tests;accessKey=…;secretKey=…
 /// (also region, sessionToken, rootPath, pathStyle, createBucket; without keys those of the environment are taken).
 /// </summary>
-public class TestBucket : IAsyncLifetime
+public class TestBucket : IAsyncDisposable
 {
     public const string Variable = "MINIMILVUS_TEST_S3";
     private static int s_roots;
@@ -21,8 +21,6 @@ public class TestBucket : IAsyncLifetime
     public static bool IsForeign => !string.IsNullOrEmpty(Environment.GetEnvironmentVariable(Variable));
 
     public static S3Options? ForeignOptions => IsForeign ? Parse(Environment.GetEnvironmentVariable(Variable)!) : null;
-
-    public Task InitializeAsync() => Task.CompletedTask;
 
     /// <summary>Each time another root path.</summary>
     public async Task<S3Options> OptionsAsync()
@@ -46,7 +44,7 @@ public class TestBucket : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_start is { IsCompletedSuccessfully: true } && (await _start).Server is { } server)
         {
@@ -62,6 +60,7 @@ public class TestBucket : IAsyncLifetime
             return (foreign, null);
         }
 
+        Tools.Require("radosgw");
         var server = await Radosgw.StartAsync();
         return (server.Options, server);
     }

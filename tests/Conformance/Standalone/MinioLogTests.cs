@@ -1,5 +1,4 @@
 using MiniMilvus.Conformance.S3;
-using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage;
@@ -12,7 +11,6 @@ using MiniMilvus.Woodpecker.Objects;
 
 namespace MiniMilvus.Conformance.Standalone;
 
-[NeedsTool("minio")]
 [Collection(MinioBucketTests.Name)]
 public sealed class MinioLogTests(MinioBucket bucket) : DurableLogConformance, IAsyncLifetime
 {
@@ -20,13 +18,13 @@ public sealed class MinioLogTests(MinioBucket bucket) : DurableLogConformance, I
 
     protected override string Location => $"s3://{_store.Options.Bucket}/{_store.Options.RootPath}?endpoint={_store.Options.Endpoint}";
 
-    public async Task InitializeAsync() =>
+    public async ValueTask InitializeAsync() =>
         _store = await S3ObjectStore.OpenAsync(await bucket.OptionsAsync(), TimeProvider.System, default);
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _store.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

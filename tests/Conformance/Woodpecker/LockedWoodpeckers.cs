@@ -1,6 +1,6 @@
 using System.Buffers;
 using MiniMilvus.Conformance.S3;
-using MiniMilvus.Conformance.Tools;
+using MiniMilvus.Conformance.Selection;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Storage.Objects;
@@ -54,7 +54,7 @@ public sealed class LockedS3WoodpeckerOnFakeTests : WoodpeckerConformance
     private S3ObjectStore _objects = null!;
     private ObjectFence _fence;
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         _fake = await FakeS3.StartAsync();
@@ -66,7 +66,7 @@ public sealed class LockedS3WoodpeckerOnFakeTests : WoodpeckerConformance
         Assert.Equal(ObjectFence.Lock, _fence);
     }
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         _objects.Dispose();

@@ -21,7 +21,7 @@ public abstract class QuorumConformance : WoodpeckerConformance
         },
         Time, stations, writerId);
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         await Stores.DisposeAsync();
@@ -32,10 +32,10 @@ public sealed class QuorumWoodpeckerTests : QuorumConformance;
 
 public sealed class QuorumWoodpeckerWithoutOneStoreTests : QuorumConformance
 {
-    public override Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         Stores.Kill(1);
-        return base.InitializeAsync();
+        await base.InitializeAsync();
     }
 }
 
@@ -49,7 +49,7 @@ public sealed class FolderBesideLogStoresTests : WoodpeckerConformance
     protected override IWoodpecker Create(WoodpeckerOptions options, IStationSink stations, string writerId) =>
         new QuorumWoodpecker(Stores, _objects, _disk.Mount(), LogMeta, options, Time, stations, writerId);
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         await Stores.DisposeAsync();

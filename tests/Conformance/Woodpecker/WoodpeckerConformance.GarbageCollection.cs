@@ -1,5 +1,5 @@
 using System.Text;
-using MiniMilvus.Conformance.Tools;
+using MiniMilvus.Conformance.Selection;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using MiniMilvus.Conformance.Tools;
+using MiniMilvus.Conformance.Selection;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
@@ -39,9 +39,9 @@ public abstract partial class WoodpeckerConformance : IAsyncLifetime
 
     protected abstract IWoodpecker Create(WoodpeckerOptions options, IStationSink stations, string writerId);
 
-    public virtual Task InitializeAsync() => Task.CompletedTask;
+    public virtual ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public virtual async Task DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         foreach (var instance in _started)
         {

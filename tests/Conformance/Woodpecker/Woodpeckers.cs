@@ -28,7 +28,7 @@ public sealed class LocalWoodpeckerTests : WoodpeckerConformance
     protected override IWoodpecker Create(WoodpeckerOptions options, IStationSink stations, string writerId) =>
         new LocalWoodpecker(new RealDisk(_folder.Path), LogMeta, options, Time, stations, writerId);
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         _folder.Delete();

@@ -4,7 +4,6 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Transport;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Coordinator.Tests.Remote;
 

@@ -1,7 +1,6 @@
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using MiniMilvus.Course.Checking;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Course.Tests;
 
@@ -27,7 +26,7 @@ public sealed class MutationTests(ITestOutputHelper output)
 
     public static TheoryData<int> Chapters => [.. Chapter.All.Select(chapter => chapter.Number)];
 
-    [LongTheory]
+    [Theory(Explicit = true)]
     [MemberData(nameof(Chapters))]
     public void Mutants_fail_or_are_explained(int chapter)
     {

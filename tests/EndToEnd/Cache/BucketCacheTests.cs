@@ -6,7 +6,7 @@ using static MiniMilvus.EndToEnd.BucketData;
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>Lazy loading from MinIO. Every fault of the cache or the bucket ends in the exact answer or a retriable error.</summary>
-public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData>, IAsyncLifetime
+public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData>, IAsyncDisposable
 {
     private const string VectorColumn = "/101-", TitleColumn = "/102-", SecondChunk = "bytes=4194304-";
     private static readonly string[] s_alwaysCold = ["--queryNode.segmentIdleTimeout", "00:00:00"];
@@ -16,9 +16,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
 
     private MilvusCollection Books => _client.GetCollection(Name);
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         data.Proxy.Heal();
         using var cache = _cache;
@@ -30,9 +28,10 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         }
     }
 
-    [ToolFact("minio")]
+    [Fact]
     public async Task Load_fetches_nothing_and_prewarm_fetches_only_the_loaded_fields_and_partitions()
     {
+        Tools.Require("minio");
         await StartAsync(_cache.Data);
         await AssertResidentAsync(0);
         Assert.Empty(data.Reads);
@@ -53,9 +52,10 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         Assert.Empty(_server.Complaints());
     }
 
-    [ToolFact("minio")]
+    [Fact]
     public async Task Answers_survive_a_kill_during_a_fetch_and_a_corrupt_or_deleted_cache()
     {
+        Tools.Require("minio");
         await StartAsync(_cache.Data);
         await PrewarmAsync("vector", "title");
         var fetching = data.Proxy.FailDuringAsync(SecondChunk, stalls: true);
@@ -84,9 +84,10 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await AssertWarmsUpAsync();
     }
 
-    [ConditionalFact<MinioAndSmallDisk>]
+    [Fact]
     public async Task Full_cache_disk_is_bypassed_and_used_again_when_it_has_space()
     {
+        Tools.Require("minio");
         await using var disk = await SmallDisk.MountAsync(SegmentCount * (16 << 20));
         await StartAsync(disk.Data);
         disk.Squeeze();
@@ -104,9 +105,10 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         }
     }
 
-    [ToolFact("minio")]
+    [Fact]
     public async Task Search_without_a_usable_cache_folder_fails_retriably_in_a_bucket_outage_and_recovers()
     {
+        Tools.Require("minio");
         Directory.CreateDirectory(_cache.Path);
         await File.WriteAllTextAsync(_cache.Data, "a file in place of the folder");
         string[] timeout = Tools.IsLong ? [] : ["--proxy.readTimeout", "00:00:01"];
@@ -134,9 +136,10 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await AssertResidentAsync(0);
     }
 
-    [ToolFact("minio")]
+    [Fact]
     public async Task Restart_reuses_intact_cached_files_and_cold_reads_detect_corrupt_ones()
     {
+        Tools.Require("minio");
         await StartAsync(_cache.Data);
         await PrewarmAsync();
         await KillAsync();
@@ -150,9 +153,10 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await data.AssertAnswersAsync(Books);
     }
 
-    [ToolFact("minio")]
+    [Fact]
     public async Task Cache_smaller_than_the_collection_stays_within_its_limit()
     {
+        Tools.Require("minio");
         const int Limit = 6 << 20;
         await StartAsync(_cache.Data, "--cache.diskBytesMax", $"{Limit}");
         await data.AssertAnswersAsync(Books);
@@ -228,10 +232,5 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
 
             File.WriteAllBytes(file, bytes);
         }
-    }
-
-    private sealed class MinioAndSmallDisk : ITestCondition
-    {
-        public static string? SkipReason => Tools.SkipReason("minio") ?? SmallDisk.SkipReason;
     }
 }

@@ -30,7 +30,7 @@ public sealed class BucketData : IAsyncLifetime
     /// <summary>The path of each GET of a segment file.</summary>
     internal ConcurrentQueue<string> Reads { get; } = new();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Tools.IsOnPath("minio"))
         {
@@ -40,7 +40,7 @@ public sealed class BucketData : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         Proxy?.Dispose();
         await (_minio?.DisposeAsync() ?? default);

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using MiniMilvus.Experiments;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd.Chaos;
 
@@ -17,22 +16,34 @@ public sealed class ChaosTests(ITestOutputHelper output)
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly DateTime _began = DateTime.UtcNow;
 
-    [ToolFact("etcd", "minio")]
-    public Task Clients_progress_and_stay_consistent_while_nodes_are_dead_frozen_or_cut_off() => RunAsync(hasLogStores: false,
-    [
+    [Fact]
+    public Task Clients_progress_and_stay_consistent_while_nodes_are_dead_frozen_or_cut_off()
+    {
+        Tools.Require("etcd", "minio");
+        return RunAsync(hasLogStores: false,
         [
-            new(FaultKind.CutFromBucket, "streamingnode", 0), new(FaultKind.Pause, "querynode", 1),
-            new(FaultKind.CutFromCoordinators, "proxy", 1), new(FaultKind.Kill, "coordinator", 0) { IsPermanent = true },
-        ],
-    ]);
+            [
+                new(FaultKind.CutFromBucket, "streamingnode", 0), new(FaultKind.Pause, "querynode", 1),
+                new(FaultKind.CutFromCoordinators, "proxy", 1), new(FaultKind.Kill, "coordinator", 0) { IsPermanent = true },
+            ],
+        ]);
+    }
 
-    [LongFact("etcd", "minio")]
+    [Fact(Explicit = true)]
     [Trait("Slices", "All")]
-    public Task History_is_consistent_under_faults_with_the_log_in_the_bucket() => RunAsync(hasLogStores: false);
+    public Task History_is_consistent_under_faults_with_the_log_in_the_bucket()
+    {
+        Tools.Require("etcd", "minio");
+        return RunAsync(hasLogStores: false);
+    }
 
-    [LongFact("etcd", "minio")]
+    [Fact(Explicit = true)]
     [Trait("Slices", "All")]
-    public Task History_is_consistent_under_faults_with_the_log_on_log_stores() => RunAsync(hasLogStores: true);
+    public Task History_is_consistent_under_faults_with_the_log_on_log_stores()
+    {
+        Tools.Require("etcd", "minio");
+        return RunAsync(hasLogStores: true);
+    }
 
     private static int? Setting(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } text ? int.Parse(text) : null;
 

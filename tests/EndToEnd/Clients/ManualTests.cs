@@ -5,16 +5,18 @@ public sealed class ManualTests
 {
     private const string Tutorial = "docs/tutorial.md", Programs = "samples/Tutorial/README.md";
 
-    [ToolFact("sh", "curl")]
+    [Fact]
     public async Task Tutorial_runs_as_printed_with_curl()
     {
+        Tools.Require("sh", "curl");
         await using var shell = new ManualShell();
         await shell.RunAsync(ManualShell.Blocks(Tutorial));
     }
 
-    [ConditionalFact<NodeSdk>]
+    [Fact]
     public async Task Tutorial_runs_as_printed_in_Node()
     {
+        Tools.RequireNodeSdk();
         await using var shell = new ManualShell();
         File.Copy(Path.Combine(Tools.Root, "samples/Tutorial/tutorial.mjs"), Path.Combine(shell.Folder, "tutorial.mjs"));
         var modules = Path.Combine(Tools.Root, "tests/EndToEnd/node/node_modules");
@@ -22,32 +24,36 @@ public sealed class ManualTests
         await RunAcrossKillAsync(shell, Blocks(Programs, "node "));
     }
 
-    [ToolFact("sh")]
+    [Fact]
     public async Task Tutorial_runs_as_printed_in_CSharp()
     {
+        Tools.Require("sh");
         const string Run = "dotnet run -c Release --project samples/Tutorial";
         var built = ServerProcess.Assembly.Replace("src/Host", "samples/Tutorial").Replace("minimilvus.dll", "MiniMilvus.Tutorial.dll");
         await using var shell = new ManualShell();
         await RunAcrossKillAsync(shell, Blocks(Programs, Run).ConvertAll(block => block.Replace(Run, $"dotnet \"{built}\"")));
     }
 
-    [ToolFact("sh", "curl")]
+    [Fact]
     public async Task Tour_of_one_row_runs_as_printed()
     {
+        Tools.Require("sh", "curl");
         await using var shell = new ManualShell();
         await shell.RunAsync(ManualShell.Blocks("docs/tour/0-one-row.md"));
     }
 
-    [ToolFact("sh", "curl")]
+    [Fact]
     public async Task Tour_of_a_restart_runs_as_printed()
     {
+        Tools.Require("sh", "curl");
         await using var shell = new ManualShell();
         await shell.RunAsync(ManualShell.Blocks("docs/tour/7-restart.md"));
     }
 
-    [ToolFact("sh", "curl")]
+    [Fact]
     public async Task Recipes_run_as_printed()
     {
+        Tools.Require("sh", "curl");
         // The first page starts the server.
         string[] pages = ["operating/configuration", "full-text-search", "operating/tenants", "api"];
         await using var shell = new ManualShell();

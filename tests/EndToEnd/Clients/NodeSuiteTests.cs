@@ -26,10 +26,11 @@ public sealed partial class NodeSuiteTests
     };
 
     /// <summary>One after the other on one deployment: each drops what it has made.</summary>
-    [ConditionalTheory<NodeSdk>]
+    [Theory]
     [MemberData(nameof(Suites))]
     public async Task The_Node_SDK_gets_right_answers_and_nothing_goes_wrong_behind_them(Topology topology, string[] suites)
     {
+        Tools.RequireNodeSdk();
         using var folder = new DataFolder();
         await using var deployment = await Deployment.StartAsync(topology, folder.Data, "--common.retentionDuration", "00:00:04");
         var askedFor = new List<string>();

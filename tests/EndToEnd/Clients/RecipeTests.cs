@@ -17,7 +17,7 @@ public sealed class RecipeTests : IAsyncLifetime
     private static IEnumerable<string> Original =>
         Enumerable.Range(0, Rows).Select(i => $"{FirstKey + i} {(i % 2 == 0 ? "_default" : "old")}");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _shell.RunAsync(ManualShell.Functions, "minimilvus run --data data --common.security.authorizationEnabled true "
             + "--common.security.defaultRootPassword 'A long password'");
@@ -30,11 +30,12 @@ public sealed class RecipeTests : IAsyncLifetime
         }
     }
 
-    public Task DisposeAsync() => _shell.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _shell.DisposeAsync();
 
-    [ToolFact("sh", "curl", "jq")]
+    [Fact]
     public async Task Undo_leads_from_each_kind_of_mistake_to_the_repaired_collection()
     {
+        Tools.Require("sh", "curl", "jq");
         (string Route, string Members)[] mistakes =
         [
             ("entities/delete", """ "filter": "id > 0" """), ("entities/upsert", """ "data": [{"id": 9, "vector": [9, 0]}] """),
@@ -71,9 +72,10 @@ public sealed class RecipeTests : IAsyncLifetime
         }
     }
 
-    [ToolFact("sh", "curl", "jq")]
+    [Fact]
     public async Task Undo_copies_the_lost_rows_back_and_leaves_all_others_as_they_are()
     {
+        Tools.Require("sh", "curl", "jq");
         await CreateBooksAsync();
         var expected = await ExportAsync("books");
         await MakeMistakeAsync("entities/delete", """ "filter": "author == \"Austen\" and year > 1900" """);
@@ -93,18 +95,20 @@ public sealed class RecipeTests : IAsyncLifetime
         int IndexOf(int row) => expected.FindIndex(line => line.Contains($"{FirstKey + row}", StringComparison.Ordinal));
     }
 
-    [ToolFact("sh", "curl", "jq")]
+    [Fact]
     public async Task Recipes_create_a_user_and_reset_its_password()
     {
+        Tools.Require("sh", "curl", "jq");
         await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[..2]);
 
         await AssertStopsAsync($"MILVUS_TOKEN='shop-app:a long password'; {Export} books", "auth check");
         await AssertStopsAsync($"MILVUS_TOKEN='shop-app:another long password'; {Export} books", "permission deny");
     }
 
-    [ToolFact("sh", "curl", "jq")]
+    [Fact]
     public async Task Recipes_copy_all_rows_and_change_the_index()
     {
+        Tools.Require("sh", "curl", "jq");
         await _shell.RunAsync(ManualShell.Blocks("docs/operating/access-control.md")[0]);
         await CreateBooksAsync();
         await AssertStopsAsync($"{Export} missing", "missing");

@@ -10,9 +10,10 @@ public sealed partial class RestTests
 {
     private const string Password = "only the tests know";
 
-    [ToolFact("curl")]
+    [Fact]
     public async Task The_curl_example_of_the_documentation_answers_as_it_says()
     {
+        Tools.Require("curl");
         var page = await File.ReadAllTextAsync(Path.Combine(Tools.Root, "docs/rest.md"));
         var example = Example().Match(page);
         Assert.True(example.Success, "docs/rest.md: expected a block of commands and one of their answers");

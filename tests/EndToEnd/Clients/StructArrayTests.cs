@@ -3,9 +3,10 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>Arrays of structs outlive what rows outlive; <c>node/structs.mjs</c> knows what must be there.</summary>
 public sealed class StructArrayTests
 {
-    [ConditionalFact<NodeSdk>]
+    [Fact]
     public async Task Arrays_of_structs_are_there_after_a_kill_and_come_back_from_a_backup()
     {
+        Tools.RequireNodeSdk();
         using var folder = new DataFolder();
         await using (var server = await ServerProcess.StartAsync(folder.Data))
         {

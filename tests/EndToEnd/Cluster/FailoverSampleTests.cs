@@ -4,7 +4,7 @@ public sealed class FailoverSampleTests
 {
     private static readonly string s_program = Path.Combine(Tools.Root, "samples/Recovery/bin/Release/net11.0/MiniMilvus.Recovery.dll");
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Recovery_sample_waits_only_for_the_lease_of_a_vanished_machine()
     {
         using var output = new DataFolder();
@@ -18,9 +18,10 @@ public sealed class FailoverSampleTests
         Assert.Matches("vanished.*,lease_ms,[1-9]", string.Join('\n', samples));
     }
 
-    [LongFact("etcd")]
+    [Fact(Explicit = true)]
     public async Task Recovery_sample_measures_every_fault_of_a_cluster_and_loses_no_row()
     {
+        Tools.Require("etcd");
         var output = new TemporaryFolder();
 
         var (code, text) = await Tools.RunAsync(

@@ -6,7 +6,7 @@ using MiniMilvus.Launcher;
 namespace MiniMilvus.EndToEnd;
 
 /// <summary><c>minimilvus cluster</c>, used as docs/operating/cluster.md describes.</summary>
-public sealed class LocalClusterTests : IAsyncLifetime
+public sealed class LocalClusterTests : IAsyncDisposable
 {
     private const int PortCount = 33;
     private const int Rows = 50;
@@ -19,9 +19,10 @@ public sealed class LocalClusterTests : IAsyncLifetime
 
     public static TheoryData<string> Backends => Tools.IsLong ? ["", "--etcd --s3"] : [""];
 
-    [ConditionalTheory<Linux>, MemberData(nameof(Backends))]
+    [Theory, MemberData(nameof(Backends))]
     public async Task Cluster_keeps_every_row_through_kills_and_pauses_and_leaves_no_process(string backend)
     {
+        Tools.RequireLinux();
         string[] options = ["--demo", .. backend.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
         await UpAsync(options);
         using var first = new MilvusClient(new Uri($"http://127.0.0.1:{_port}"));
@@ -81,9 +82,7 @@ public sealed class LocalClusterTests : IAsyncLifetime
         Assert.Contains("no cluster is running", await ClusterAsync(3, "status"), StringComparison.Ordinal);
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_supervisor?.DisposeAsync() ?? ValueTask.CompletedTask);
         _folder.Dispose();

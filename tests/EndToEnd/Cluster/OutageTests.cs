@@ -4,9 +4,10 @@ namespace MiniMilvus.EndToEnd;
 
 public sealed class OutageTests
 {
-    [ConditionalFact<ZeroDiskTools>]
+    [Fact]
     public async Task Roles_start_before_etcd_and_outlive_its_outage()
     {
+        Tools.Require("etcd");
         using var folder = new DataFolder();
         await using var services = new ZeroDiskServices(folder.Path, []);
         var (port, coordinatorHealth, othersHealth) = (ReservedPorts.Take(), ReservedPorts.Take(), ReservedPorts.Take());

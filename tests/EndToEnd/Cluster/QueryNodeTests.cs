@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Grpc.Net.Client;
 using MiniMilvus.Client;
 using MiniMilvus.Contracts.Wire.Milvus;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -58,7 +57,7 @@ public sealed class QueryNodeTests(ITestOutputHelper output)
         }
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Node_without_room_for_files_gives_its_shards_to_one_that_joins()
     {
         using var folder = new DataFolder();

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using MiniMilvus.EndToEnd.Chaos;
 using MiniMilvus.Experiments;
 using MiniMilvus.Host.Cluster;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
 

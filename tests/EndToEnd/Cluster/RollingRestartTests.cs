@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace MiniMilvus.EndToEnd;
 
 [Collection(nameof(WholeCluster))]
@@ -19,7 +17,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         await cluster.FinishAsync();
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Secret_of_a_cluster_with_mutual_TLS_is_rotated_under_load()
     {
         using var files = new CertificateFolder();

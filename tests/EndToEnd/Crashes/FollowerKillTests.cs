@@ -7,7 +7,7 @@ using MiniMilvus.Launcher;
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>samples/Follower and both of its servers as processes, under SIGKILL.</summary>
-public sealed class FollowerKillTests : IAsyncLifetime
+public sealed class FollowerKillTests : IAsyncDisposable
 {
     private const string Name = "books";
     private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(3);
@@ -17,9 +17,7 @@ public sealed class FollowerKillTests : IAsyncLifetime
     private readonly ConcurrentQueue<string> _output = new();
     private Process? _follower;
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await KillFollowerAsync();
         foreach (var server in _servers.OfType<ServerProcess>())
@@ -30,7 +28,7 @@ public sealed class FollowerKillTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Copy_converges_after_source_target_and_follower_are_killed_during_writes()
     {
         using var client = await StartAsync();
@@ -59,7 +57,7 @@ public sealed class FollowerKillTests : IAsyncLifetime
         Assert.DoesNotContain(_output, line => line.StartsWith("Starting again", StringComparison.Ordinal));
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Copy_converges_after_the_log_was_truncated_past_the_stopped_follower()
     {
         string[] settings =

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -15,9 +14,10 @@ public sealed class KillLoadTests(ITestOutputHelper output)
 
     private static int Kills => Tools.IsLong ? 20 : 3;
 
-    [ConditionalFact<NodeSdk>]
+    [Fact]
     public async Task Kills_under_load_lose_no_acked_row_bring_no_deleted_one_back_and_falsify_no_answer()
     {
+        Tools.RequireNodeSdk();
         var seed = int.TryParse(Environment.GetEnvironmentVariable("MINIMILVUS_KILLS_SEED"), out var given) ? given : 1;
         var random = new Random(seed);
         using var folder = new DataFolder();

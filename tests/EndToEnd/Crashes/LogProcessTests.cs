@@ -16,7 +16,7 @@ public sealed class LogProcessTests : IAsyncLifetime
     private string[] Bucket =>
         ["bucket", _bucket.Endpoint.ToString().TrimEnd('/'), FakeS3.AccessKey, FakeS3.SecretKey, FakeS3.Bucket, _services.Etcd];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _bucket = await FakeS3.StartAsync();
         _bucket.Conditions[S3Profile.Minio.IfAbsent.Key] = OnCondition.Honours;
@@ -24,19 +24,24 @@ public sealed class LogProcessTests : IAsyncLifetime
         _services.Start();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _services.DisposeAsync();
         await _bucket.DisposeAsync();
         _folder.Dispose();
     }
 
-    [ToolFact("etcd")]
-    public Task Of_two_writers_of_a_bucket_the_one_that_wakes_up_behind_the_other_gets_nothing_acked_or_read() => FightAsync();
+    [Fact]
+    public Task Of_two_writers_of_a_bucket_the_one_that_wakes_up_behind_the_other_gets_nothing_acked_or_read()
+    {
+        Tools.Require("etcd");
+        return FightAsync();
+    }
 
-    [ToolFact("etcd")]
+    [Fact]
     public async Task Of_two_writers_under_a_lock_the_one_that_wakes_up_behind_the_other_gets_nothing_acked_or_read()
     {
+        Tools.Require("etcd");
         _bucket.Conditions[S3Profile.Minio.IfAbsent.Key] = OnCondition.Rejects;
         await FightAsync();
     }
@@ -44,8 +49,12 @@ public sealed class LogProcessTests : IAsyncLifetime
     [Fact]
     public Task Kills_of_a_writer_on_a_folder_lose_nothing_and_double_nothing() => KillAsync(["folder", _folder.Data]);
 
-    [ToolFact("etcd")]
-    public Task Kills_of_a_writer_of_a_bucket_lose_nothing_and_double_nothing() => KillAsync(Bucket);
+    [Fact]
+    public Task Kills_of_a_writer_of_a_bucket_lose_nothing_and_double_nothing()
+    {
+        Tools.Require("etcd");
+        return KillAsync(Bucket);
+    }
 
     /// <summary>One is stopped in the middle of its appends; the next one opens the log and appends; then the first one is woken.</summary>
     private async Task FightAsync()

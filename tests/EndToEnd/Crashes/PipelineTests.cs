@@ -28,9 +28,9 @@ public sealed class PipelineTests : IAsyncLifetime
 
     private string[] Address => ["--address", $"127.0.0.1:{_port}"];
 
-    public Task InitializeAsync() => _repository.InitializeAsync();
+    public async ValueTask InitializeAsync() => await _repository.InitializeAsync();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var pipeline in _pipelines)
         {
@@ -42,9 +42,10 @@ public sealed class PipelineTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Collection_equals_the_last_commit_after_kills_and_two_changes_of_model_while_commits_arrive()
     {
+        Tools.Require("git");
         var random = new Random(1);
         await RestartServerAsync();
         using var stop = new CancellationTokenSource();
@@ -87,9 +88,10 @@ public sealed class PipelineTests : IAsyncLifetime
         }
     }
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Switch_applies_the_changes_that_follow_its_first_comparison()
     {
+        Tools.Require("git");
         await RestartServerAsync();
         _repository.Write("slow.md", [.. Enumerable.Range(0, 1000).Select(i => $"crate {i} of rope stands on shelf {i % 7}")]);
         _repository.Write("a.md", "first", "second");
@@ -125,9 +127,10 @@ public sealed class PipelineTests : IAsyncLifetime
         Assert.StartsWith("docs_minilm: 3 documents, 0 passages", await WaitForHeadAsync(Start(Address)), StringComparison.Ordinal);
     }
 
-    [ToolFact("git", "sh")]
+    [Fact]
     public async Task Odd_files_and_histories_are_followed_and_only_new_text_is_embedded()
     {
+        Tools.Require("git", "sh");
         await RestartServerAsync();
         var sync = await StartAsync("syncing", Address); // The repository has no commit yet.
         _repository.Write("guide.md", "one", "two", "one");
@@ -191,9 +194,10 @@ public sealed class PipelineTests : IAsyncLifetime
             Assert.Contains($" {passages} passages embedded", await AssertInSyncAsync(sync), StringComparison.Ordinal);
     }
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Embedded_database_runs_both_jobs_in_one_process()
     {
+        Tools.Require("git");
         _repository.Write("a.md", "one", "two");
         await _repository.CommitAsync();
         await (await StartAsync("up to date")).KillAsync();
@@ -210,9 +214,10 @@ public sealed class PipelineTests : IAsyncLifetime
         await AssertEqualsRepositoryAsync(database.Client);
     }
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Bad_arguments_are_explained_and_a_foreign_collection_is_left_alone()
     {
+        Tools.Require("git");
         await AssertFailsAsync("usage: ", "--help");
         await AssertFailsAsync("found '--address'", "--address");
         await AssertFailsAsync("expected the model minilm or hashing, found 'large'", "--switch-to", "large");

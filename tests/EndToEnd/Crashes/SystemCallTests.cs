@@ -7,9 +7,10 @@ public sealed class SystemCallTests
 {
     private const int Inserts = 60;
 
-    [ConditionalFact<Strace>]
+    [Fact]
     public async Task No_ack_leaves_before_the_fdatasync_of_its_bytes_has_returned()
     {
+        await RequireStraceAsync();
         using var folder = new DataFolder();
         var trace = Path.Combine(folder.Path, "trace");
         string[] strace = ["strace", "-f", "-y", "-s", "65536", "-e", "trace=fdatasync,fsync,pwritev,pwrite64,sendto,sendmsg,write,writev",
@@ -36,17 +37,19 @@ public sealed class SystemCallTests
         Assert.Equal([], markers.Select(calls.Complaint).OfType<string>());
     }
 
-    [ConditionalFact<Strace>]
+    [Fact]
     public async Task Name_of_a_new_data_folder_is_flushed()
     {
+        await RequireStraceAsync();
         using var folder = new DataFolder();
 
         Assert.Contains($"<{folder.Path}>", await TraceFlushesAsync(folder), StringComparison.Ordinal);
     }
 
-    [ConditionalFact<Strace>]
+    [Fact]
     public async Task Names_of_folders_that_a_killed_process_created_are_flushed()
     {
+        await RequireStraceAsync();
         using var folder = new DataFolder();
         var logs = Directory.CreateDirectory(Path.Combine(folder.Data, "logs"));
         logs.CreateSubdirectory("by-dev-rootcoord-dml_0");
@@ -87,17 +90,10 @@ public sealed class SystemCallTests
 
     private static string? Read(string[] lines) => new SystemCallTrace(lines).Complaint("A1");
 
-    private sealed class Strace : ITestCondition
+    private static async Task RequireStraceAsync()
     {
-        public static string? SkipReason => OperatingSystem.IsLinux() && Tools.IsOnPath("strace")
-            ? Probe()
-            : "strace is not installed (./test.sh --install installs it)";
-
-        private static string? Probe()
-        {
-            var (code, output) =
-                Tools.RunAsync(TimeSpan.FromSeconds(20), "strace", ["-f", "-o", "/dev/null", "true"]).GetAwaiter().GetResult();
-            return code == 0 ? null : $"strace may not trace here: {output.Trim()}";
-        }
+        Tools.Require("strace");
+        var (code, output) = await Tools.RunAsync(TimeSpan.FromSeconds(20), "strace", ["-f", "-o", "/dev/null", "true"]);
+        Assert.SkipUnless(code == 0, $"strace may not trace here: {output.Trim()}");
     }
 }

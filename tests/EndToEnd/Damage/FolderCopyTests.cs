@@ -59,10 +59,11 @@ public sealed class FolderCopyTests
         Assert.Contains("\"id\":2", found, StringComparison.Ordinal);
     }
 
-    [ConditionalTheory<Linux>]
+    [Theory]
     [InlineData("*.wal", true), InlineData("*.wal", false), InlineData("journal-*", true), InlineData("journal-*", false)]
     public async Task Server_exits_instead_of_writing_to_files_that_were_restored_under_it(string pattern, bool inPlace)
     {
+        Tools.RequireLinux();
         await using var site = new Site { IsHurried = false };
         await site.StartAsync();
         var copies = Directory.GetFiles(site.Data, pattern, SearchOption.AllDirectories).ToDictionary(file => file, File.ReadAllBytes);

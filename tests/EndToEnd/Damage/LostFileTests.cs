@@ -12,7 +12,7 @@ public sealed class LostFileTests : IAsyncLifetime
 
     private readonly Site _site = new() { HasOwnProcess = true };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _site.StartAsync();
         await _site.CreateAsync("c");
@@ -25,7 +25,7 @@ public sealed class LostFileTests : IAsyncLifetime
         await PassThroughLogAsync(1);
     }
 
-    public Task DisposeAsync() => _site.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _site.DisposeAsync();
 
     [Fact]
     public async Task Lost_segment_is_reported_everywhere_and_discarded_only_with_consent()

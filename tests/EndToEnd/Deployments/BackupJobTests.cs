@@ -31,9 +31,10 @@ public sealed class BackupJobTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [ToolFact("flock")]
+    [Fact]
     public async Task Bad_nights_keep_all_complete_backups_and_the_newest_incomplete_one()
     {
+        Tools.Require("flock");
         await RunAsync("complete", 0, nights: 8);
         await RunAsync("incomplete", 1, nights: 3);
         AssertHolds(complete: [2, 3, 4, 5, 6, 7, 8], incomplete: [11]);
@@ -47,9 +48,10 @@ public sealed class BackupJobTests : IDisposable
         AssertHolds(complete: [3, 4, 5, 6, 7, 8, 15], incomplete: []);
     }
 
-    [ToolFact("flock")]
+    [Fact]
     public async Task Incomplete_backups_use_only_the_places_that_complete_ones_leave()
     {
+        Tools.Require("flock");
         await RunAsync("incomplete", 1, nights: 9);
         AssertHolds(complete: [], incomplete: [2, 3, 4, 5, 6, 7, 8, 9]);
 
@@ -57,9 +59,10 @@ public sealed class BackupJobTests : IDisposable
         AssertHolds(complete: [10, 11], incomplete: [5, 6, 7, 8, 9]);
     }
 
-    [ToolFact("flock")]
+    [Fact]
     public async Task Killed_job_leaves_no_backup_and_the_next_one_cleans_up()
     {
+        Tools.Require("flock");
         await RunAsync("complete", 0, nights: 7);
         await RunAsync("kill", 137);
         AssertHolds(complete: [1, 2, 3, 4, 5, 6, 7], incomplete: [], "unfinished");
@@ -68,16 +71,18 @@ public sealed class BackupJobTests : IDisposable
         AssertHolds(complete: [2, 3, 4, 5, 6, 7, 9], incomplete: []);
     }
 
-    [ToolFact("flock")]
+    [Fact]
     public async Task Second_job_does_not_disturb_a_running_one()
     {
+        Tools.Require("flock");
         await RunAsync("overlap", 0);
         AssertHolds(complete: [1], incomplete: []);
     }
 
-    [ToolFact("flock")]
+    [Fact]
     public async Task Incomplete_backups_of_release_0_7_0_do_not_count_as_complete()
     {
+        Tools.Require("flock");
         const string Damaged = """ "collection \u0027a\u0027 of database \u0027default\u0027, whose files are damaged; run doctor", """;
         for (_night = 1; _night <= 10; _night++)
         {
@@ -98,7 +103,7 @@ public sealed class BackupJobTests : IDisposable
         AssertHolds(complete: [2, 3, 4, 5, 6, 7, 12], incomplete: [], "backup-kept-by-hand");
     }
 
-    [ConditionalFact<SmallDisk>]
+    [Fact]
     public async Task Full_volume_costs_incomplete_backups_but_never_a_complete_one()
     {
         await using var disk = await SmallDisk.MountAsync((8 * BackupBytes) + (BackupBytes / 2));
@@ -115,7 +120,7 @@ public sealed class BackupJobTests : IDisposable
         AssertHolds(complete: [2, 3, 4, 5, 6, 7, 9], incomplete: []);
     }
 
-    [ConditionalFact<SmallDisk>]
+    [Fact]
     public async Task Full_volume_keeps_its_only_backup_even_if_that_is_incomplete()
     {
         await using var disk = await SmallDisk.MountAsync(BackupBytes + (BackupBytes / 2));

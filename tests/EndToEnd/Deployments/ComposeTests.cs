@@ -57,9 +57,10 @@ public sealed class ComposeTests
         Assert.Contains(retention, File.ReadAllText($"{chart}/templates/etcd.yaml"));
     }
 
-    [LongFact("docker-compose", "etcd", "etcdctl", "minio", "curl")]
+    [Fact(Explicit = true)]
     public async Task Cluster_profile_serves_and_fails_over_as_plain_processes()
     {
+        Tools.Require("docker-compose", "etcd", "etcdctl", "minio", "curl");
         var (code, rendered) = await Tools.RunAsync(
             TimeSpan.FromMinutes(1), "sh", ["-c", "docker-compose --profile cluster config 2> /dev/null"]);
         Assert.Equal(0, code);

@@ -5,9 +5,10 @@ public sealed class EtcdLoginTests
 {
     private const string Password = """with "quotes", a \ and $HOME""";
 
-    [ToolFact("etcd", "curl")]
+    [Fact]
     public async Task Concurrent_coordinators_switch_the_login_on_and_another_password_is_reported()
     {
+        Tools.Require("etcd", "curl");
         using var folder = new DataFolder();
         await using var services = new ZeroDiskServices(folder.Path, []);
         services.Start();

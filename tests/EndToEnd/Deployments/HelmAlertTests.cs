@@ -89,9 +89,10 @@ public sealed class HelmAlertTests : IDisposable
         _folder.Dispose();
     }
 
-    [LongFact("helm", "promtool")]
+    [Fact(Explicit = true)]
     public async Task Each_rule_fires_for_its_fault_and_for_no_other()
     {
+        Tools.Require("helm", "promtool");
         var rules = await RenderAsync(Defaults);
         await Assert.AllAsync(s_cases, c => AssertFiresAsync(c.Alerts, [.. s_healthy, .. c.Change]));
         Assert.Equal(
@@ -108,9 +109,10 @@ public sealed class HelmAlertTests : IDisposable
         Assert.All(metrics, metric => Assert.Contains(metric, rules, StringComparison.Ordinal));
     }
 
-    [LongFact("helm", "promtool", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl")]
+    [Fact(Explicit = true)]
     public async Task Default_pods_export_the_series_of_every_rule_and_their_deaths_fire_alerts()
     {
+        Tools.Require("helm", "promtool", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl");
         ChartObjects objects;
         await using (var kubernetes = new ControlPlane())
         {

@@ -6,9 +6,10 @@ namespace MiniMilvus.EndToEnd;
 [Collection("Deployments")]
 public sealed class HelmOperationTests
 {
-    [LongFact("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl")]
+    [Fact(Explicit = true)]
     public async Task Scheduled_backup_reads_a_running_cluster_and_keeps_the_newest()
     {
+        Tools.Require("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl");
         ChartObjects objects;
         await using (var kubernetes = new ControlPlane())
         {

@@ -10,9 +10,10 @@ public sealed class HelmTests
 {
     private const int DefaultPods = 15;
 
-    [LongFact("helm")]
+    [Fact(Explicit = true)]
     public async Task Cache_volume_is_one_GiB_larger_than_the_cache_in_any_unit()
     {
+        Tools.Require("helm");
         await using var tools = new ControlPlane();
         (string Json, long Bytes)[] sizes = [("\"32GiB\"", 32L << 30), ("\"1.5 GB\"", 1_500_000_000), ("34359738368", 32L << 30), ("0", 0)];
         foreach (var (json, bytes) in sizes)
@@ -23,9 +24,10 @@ public sealed class HelmTests
         }
     }
 
-    [LongFact("helm")]
+    [Fact(Explicit = true)]
     public async Task Bad_values_are_rejected_by_name()
     {
+        Tools.Require("helm");
         (string Values, string Error)[] cases =
         [
             ("queryNodes.replicas=3", "queryNodes"),
@@ -65,9 +67,10 @@ public sealed class HelmTests
         }
     }
 
-    [LongFact("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd")]
+    [Fact(Explicit = true)]
     public async Task Budgets_cover_every_role_and_secrets_survive_upgrade_and_reinstallation()
     {
+        Tools.Require("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd");
         await using var kubernetes = new ControlPlane();
         await kubernetes.StartAsync();
         await kubernetes.RunAsync("helm", "install", "db", ControlPlane.Chart);
@@ -90,9 +93,10 @@ public sealed class HelmTests
         Task<string> ReadPasswordAsync() => kubernetes.RunAsync("kubectl", "get", "secret/db-secrets", "-o=jsonpath={.data.rootPassword}");
     }
 
-    [LongFact("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl")]
+    [Fact(Explicit = true)]
     public async Task Default_pods_serve_and_fail_over_as_plain_processes()
     {
+        Tools.Require("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl");
         ChartObjects objects;
         await using (var kubernetes = new ControlPlane())
         {
@@ -118,9 +122,10 @@ public sealed class HelmTests
     }
 
     /// <summary>The bundled etcd and MinIO of another release play the external services.</summary>
-    [LongFact("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl")]
+    [Fact(Explicit = true)]
     public async Task Pods_use_external_services_existing_secrets_and_TLS_without_log_stores()
     {
+        Tools.Require("helm", "kubectl", "kube-apiserver", "kube-controller-manager", "etcd", "minio", "curl");
         using var certificates = new CertificateFolder();
         using var folder = new DataFolder();
         var values = Path.Combine(folder.Path, "values.yaml");

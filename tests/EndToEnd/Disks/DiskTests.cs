@@ -21,7 +21,7 @@ public sealed class DiskTests
     [Fact]
     public async Task A_full_disk_refuses_writes_retriably_and_takes_them_again_when_there_is_room()
     {
-        await using var disk = await SmallDisk.MountAsync(SizeBytes);
+        await using var disk = await SmallDisk.TryMountAsync(SizeBytes);
         var ledger = new Ledger("fills");
         await using (var server = await ServerProcess.StartAsync(disk.Data, s_settings))
         {
@@ -52,11 +52,10 @@ public sealed class DiskTests
     }
 
     /// <summary>Another program may take the room that the server leaves.</summary>
-    [ConditionalFact<SmallDisk>]
+    [Fact]
     public async Task On_a_disk_without_a_byte_left_the_server_answers_and_goes_on_when_there_is_room()
     {
         await using var disk = await SmallDisk.MountAsync(SizeBytes);
-        Assert.True(disk.IsMounted);
         var ledger = new Ledger("squeezed");
         await using (var server = await ServerProcess.StartAsync(disk.Data, [.. s_settings, "--woodpecker.diskFreeBytesMin", "0"]))
         {
@@ -83,7 +82,7 @@ public sealed class DiskTests
         await AssertAllThereAsync(disk, ledger);
     }
 
-    [ConditionalFact<SmallDisk>]
+    [Fact]
     public async Task Server_restarts_on_a_disk_that_stays_full_and_accepts_writes_after_a_drop()
     {
         await using var disk = await SmallDisk.MountAsync(SizeBytes);

@@ -4,15 +4,12 @@ namespace MiniMilvus.EndToEnd;
 /// An ext4 of a test's own on a loop device. "abort" is what the kernel does when it meets an error of the device: the file system is
 /// read-only from one moment to the next, also for who has its files open, until it is mounted again.
 /// </summary>
-internal sealed class FailingDisk : IAsyncDisposable, ITestCondition
+internal sealed class FailingDisk : IAsyncDisposable
 {
     private static readonly TimeSpan s_bound = TimeSpan.FromSeconds(30);
-    private static readonly Lazy<string?> s_missing = new(Missing);
     private readonly DataFolder _folder = new(isUnderTest: false);
 
     private FailingDisk() => Directory.CreateDirectory(Place);
-
-    public static string? SkipReason => s_missing.Value;
 
     public string Data => Path.Combine(Place, "data");
 
@@ -22,6 +19,8 @@ internal sealed class FailingDisk : IAsyncDisposable, ITestCondition
 
     public static async Task<FailingDisk> MountAsync(long bytes)
     {
+        Tools.Require("mount", "mkfs.ext4");
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "cannot mount a file system: requires root");
         var disk = new FailingDisk();
         try
         {
@@ -31,7 +30,8 @@ internal sealed class FailingDisk : IAsyncDisposable, ITestCondition
             }
 
             await RunAsync("mkfs.ext4", "-q", disk.Image);
-            await RunAsync("mount", "-o", "loop,errors=remount-ro", disk.Image, disk.Place);
+            var (code, output) = await Tools.RunAsync(s_bound, "mount", ["-o", "loop,errors=remount-ro", disk.Image, disk.Place]);
+            Assert.SkipUnless(code == 0, $"cannot mount a file system: {output.Trim()}"); // A container may forbid it to root too.
             return disk;
         }
         catch
@@ -66,29 +66,5 @@ internal sealed class FailingDisk : IAsyncDisposable, ITestCondition
     {
         var (code, output) = await Tools.RunAsync(s_bound, program, arguments);
         Assert.True(code == 0, $"{program} {string.Join(' ', arguments)}: {output}");
-    }
-
-    private static string? Missing()
-    {
-        if (Environment.UserName != "root" || !Tools.IsOnPath("mount") || !Tools.IsOnPath("mkfs.ext4"))
-        {
-            return "no file system may be mounted here: expected root, mount and mkfs.ext4";
-        }
-
-        try
-        {
-            TryAsync().GetAwaiter().GetResult();
-            return null;
-        }
-        catch (Exception e)
-        {
-            return $"no file system may be mounted here: {e.Message.Trim()}"; // a container may forbid it to root too
-        }
-    }
-
-    private static async Task TryAsync()
-    {
-        await using var disk = await MountAsync(16 << 20);
-        await disk.TurnReadOnlyAsync();
     }
 }

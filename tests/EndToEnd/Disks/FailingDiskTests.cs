@@ -13,7 +13,7 @@ public sealed class FailingDiskTests
     private static readonly string[] s_settings = ["--woodpecker.diskFreeBytesMin", "1000000", "--woodpecker.diskUsedFractionMax", "1",
         "--woodpecker.diskSlowBytes", "0"];
 
-    [ConditionalFact<FailingDisk>]
+    [Fact]
     public async Task A_disk_that_turns_read_only_under_a_server_loses_nothing_that_was_acked_and_is_named()
     {
         await using var disk = await FailingDisk.MountAsync(SizeBytes);

@@ -3,15 +3,12 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>
 /// A file system in memory of a test's own, which may fill up and become read-only; a plain folder where nothing may be mounted.
 /// </summary>
-internal sealed class SmallDisk : IAsyncDisposable, ITestCondition
+internal sealed class SmallDisk : IAsyncDisposable
 {
     private static readonly TimeSpan s_bound = TimeSpan.FromSeconds(20);
     private readonly DataFolder _folder = new(isUnderTest: false);
 
     private SmallDisk() => Directory.CreateDirectory(Place);
-
-    public static string? SkipReason =>
-        CanMountAsync().GetAwaiter().GetResult() ? null : "cannot mount a tmpfs: requires root and the mount program";
 
     public bool IsMounted { get; private set; }
 
@@ -22,6 +19,19 @@ internal sealed class SmallDisk : IAsyncDisposable, ITestCondition
     private string Ballast => Path.Combine(Place, "ballast");
 
     public static async Task<SmallDisk> MountAsync(int bytes)
+    {
+        var disk = await TryMountAsync(bytes);
+        if (!disk.IsMounted)
+        {
+            await disk.DisposeAsync();
+            Assert.Skip("cannot mount a tmpfs: requires root and the mount program");
+        }
+
+        return disk;
+    }
+
+    /// <summary>Without the right to mount, this is an ordinary folder.</summary>
+    public static async Task<SmallDisk> TryMountAsync(int bytes)
     {
         var disk = new SmallDisk();
         if (Environment.UserName == "root" && Tools.IsOnPath("mount"))
@@ -98,11 +108,5 @@ internal sealed class SmallDisk : IAsyncDisposable, ITestCondition
         }
 
         _folder.Dispose();
-    }
-
-    private static async Task<bool> CanMountAsync()
-    {
-        await using var disk = await MountAsync(1 << 20);
-        return disk.IsMounted;
     }
 }

@@ -80,7 +80,7 @@ public sealed class BackupTests
         Assert.True(sound == 0, verified);
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Generated_keys_come_back_and_later_ones_do_not_meet_them()
     {
         using var folder = new DataFolder();

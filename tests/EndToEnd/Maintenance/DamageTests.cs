@@ -250,7 +250,7 @@ public sealed class DamageTests
         await ledger.AssertBySearchAsync(client, 97);
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task What_is_lost_of_a_compacted_segment_is_written_again_from_the_log_and_is_as_good_as_before()
     {
         using var folder = new DataFolder();
@@ -281,7 +281,7 @@ public sealed class DamageTests
         await ledger.AssertBySearchAsync(again, 97);
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task A_segment_that_verifies_and_is_not_what_the_log_says_is_named_as_long_as_the_log_reaches()
     {
         using var folder = new DataFolder();

@@ -6,13 +6,12 @@ using MiniMilvus.Client;
 using MiniMilvus.Conformance.S3;
 using MiniMilvus.Embedded;
 using MiniMilvus.Launcher;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>Runs the commands of docs/operating/growing.md, and prints the figures of that page.</summary>
 [Collection(nameof(WholeCluster))]
-public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
+public sealed class GrowingTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const string RootPassword = "Root-password", Root = $"root:{RootPassword}", User = "shop", Password = "A long password";
 
@@ -26,17 +25,16 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncLifetime
     private long _nextKey;
     private string _token = "";
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_servers.Select(server => server.DisposeAsync().AsTask()));
         _folder.Dispose();
     }
 
-    [ToolFact("minio", "etcd", "curl", "jq")]
+    [Fact]
     public async Task Page_leads_from_a_library_to_three_shards_on_a_cluster()
     {
+        Tools.Require("minio", "etcd", "curl", "jq");
         await using var minio = await MinioServer.StartAsync();
         await using var services = new ZeroDiskServices(_folder.Path, []);
         _places =

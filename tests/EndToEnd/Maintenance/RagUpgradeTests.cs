@@ -33,9 +33,9 @@ public sealed class RagUpgradeTests : IAsyncLifetime
 
     private int _pagePort, _serverPort;
 
-    public Task InitializeAsync() => _endpoint.StartAsync();
+    public async ValueTask InitializeAsync() => await _endpoint.StartAsync();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _endpoint.DisposeAsync();
         _http.Dispose();

@@ -5,9 +5,10 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>A server that would collect garbage all the time starts again, as the same process.</summary>
 public sealed class Gen0SizeTests
 {
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task A_server_starts_with_a_first_generation_that_is_large_enough()
     {
+        Tools.RequireLinux();
         using var folder = new DataFolder();
         string[] small = ["env", "-u", "DOTNET_GCgen0size", "DOTNET_GCGen0MaxBudget=100000"];
         await using var server = await ServerProcess.StartAsync([.. small, .. ServerProcess.Command(folder.Data)]);

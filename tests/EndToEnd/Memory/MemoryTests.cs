@@ -18,7 +18,7 @@ public sealed class MemoryTests
     /// <summary>A graph of few links takes less time to build.</summary>
     private static Dictionary<string, string>? Links => Tools.IsLong ? null : new() { ["M"] = "4", ["efConstruction"] = "8" };
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Inserts_of_more_rows_than_the_heap_holds_are_all_kept_and_searched()
     {
         using var folder = new DataFolder();
@@ -67,7 +67,7 @@ public sealed class MemoryTests
         Assert.DoesNotMatch("expected (room|capacity|free memory)", server.Log());
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Upserts_of_the_same_rows_thousands_of_times_and_a_flush_leave_one_version_of_each()
     {
         using var folder = new DataFolder();

@@ -25,7 +25,7 @@ public sealed class SmallServer : IAsyncLifetime
 
     internal ServerProcess Process { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var command = ServerProcess.Command(Folder.Data, "--coordinator.pChannels", "1");
         Process = await ServerProcess.StartAsync(["env", $"DOTNET_GCHeapHardLimit={256 << 20:x}", .. command]);
@@ -38,7 +38,7 @@ public sealed class SmallServer : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _http.Dispose();
         await Process.DisposeAsync();

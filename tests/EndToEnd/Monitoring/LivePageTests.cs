@@ -24,7 +24,7 @@ public sealed class LivePageTests : IAsyncLifetime
 
     private ILocator Inserts => _page.Locator("#logs .cell.insert");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         SetDefaultExpectTimeout(TimeoutMs);
         _playwright = await Playwright.CreateAsync();
@@ -34,7 +34,7 @@ public sealed class LivePageTests : IAsyncLifetime
         _page.PageError += (_, error) => _scriptErrors.Add(error);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_browser?.CloseAsync() ?? Task.CompletedTask);
         _playwright?.Dispose();
@@ -43,7 +43,7 @@ public sealed class LivePageTests : IAsyncLifetime
         Assert.Empty(_scriptErrors);
     }
 
-    [ChromiumFact]
+    [Fact]
     public async Task Page_agrees_with_the_API_through_the_tutorial_a_kill_and_a_reload()
     {
         await using var shell = new ManualShell();
@@ -85,7 +85,7 @@ public sealed class LivePageTests : IAsyncLifetime
         await Expect(_page.Locator("#segments b", new() { HasTextRegex = new("^[^0]") })).ToHaveTextAsync(["1"]);
     }
 
-    [ChromiumFact]
+    [Fact]
     public async Task Status_tells_a_frozen_server_from_a_full_one_and_from_a_rejected_login()
     {
         await using var server = await ServerProcess.StartAsync(
@@ -116,7 +116,7 @@ public sealed class LivePageTests : IAsyncLifetime
         await Expect(Status).ToContainTextAsync("requires the login of an administrator");
     }
 
-    [ChromiumFact]
+    [Fact]
     public async Task Proxy_of_a_cluster_tells_equal_names_apart_and_shows_what_other_nodes_know_as_unknown()
     {
         await using var cluster = await Deployment.StartAsync(Topology.FiveProcesses, _folder.Data);
@@ -138,7 +138,7 @@ public sealed class LivePageTests : IAsyncLifetime
         Assert.Equal(0, await _page.EvaluateAsync<int>("document.documentElement.scrollWidth - document.documentElement.clientWidth"));
     }
 
-    [ChromiumFact]
+    [Fact]
     public async Task Collection_is_found_in_a_cluster_and_narrows_the_pipeline_across_a_reload()
     {
         await using var cluster = await Deployment.StartAsync(Topology.FiveProcesses, _folder.Data);

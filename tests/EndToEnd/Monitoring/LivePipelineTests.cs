@@ -71,9 +71,10 @@ public sealed class LivePipelineTests : IDisposable
         }
     }
 
-    [ToolFact("node")]
+    [Fact]
     public async Task Page_reports_a_wait_that_ended_before_the_search_was_sent()
     {
+        Tools.Require("node");
         foreach (var script in Directory.GetFiles(Path.Combine(Tools.Root, "src/LiveView/Page"), "*.js"))
         {
             File.Copy(script, Path.Combine(_folder.Path, Path.GetFileName(script)));

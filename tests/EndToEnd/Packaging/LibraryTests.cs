@@ -10,9 +10,9 @@ public sealed class LibraryTests : IAsyncLifetime
     private readonly DataFolder _folder = new();
     private ServerProcess _server = null!;
 
-    public async Task InitializeAsync() => _server = await ServerProcess.StartAsync(_folder.Data);
+    public async ValueTask InitializeAsync() => _server = await ServerProcess.StartAsync(_folder.Data);
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _server.DisposeAsync();
         _folder.Dispose();

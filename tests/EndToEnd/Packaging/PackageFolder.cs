@@ -22,19 +22,19 @@ public sealed class PackageFolder : IAsyncLifetime
     /// <summary>The same for all.</summary>
     public string Version { get; private set; } = "";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
-        // This project's own build may be Debug, and omits some packages. test.sh says when it has built the whole solution.
+        // This project's own build omits some packages. test.sh says when it has built the whole solution.
         var build = Environment.GetEnvironmentVariable("MINIMILVUS_PREBUILT") == "1" ? "--no-build" : "--disable-build-servers";
         await DotnetAsync(Tools.Root, "pack", "src/packages.slnf", "-c", "Release", build, $"-p:PackageOutputPath={Path}", "-v", "quiet");
         Version = Directory.GetFiles(Path, "*.nupkg")
             .Select(p => Regex.Match(System.IO.Path.GetFileName(p), @"\b\d+\.\d+\.\d+[\w.-]*(?=\.nupkg)").Value).Distinct().Single();
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _folder.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     public static async Task<string> DotnetAsync(string folder, params string[] arguments)

@@ -13,15 +13,24 @@ public sealed partial class PackageTests
         ("stop", "Languages"), ("asciifolding", "Languages"), ("parquet", "Parquet"), ("s3", "S3"), ("etcd", "Etcd"),
     ];
 
-    [ToolFact("etcd")]
-    public Task Core_package_is_small_searches_without_ASP_NET_and_names_each_missing_package() => CheckCoreAsync(isTrimmed: false);
+    [Fact(Explicit = true)]
+    public Task Core_package_is_small_searches_without_ASP_NET_and_names_each_missing_package()
+    {
+        Tools.Require("etcd");
+        return CheckCoreAsync(isTrimmed: false);
+    }
 
-    [LongFact("etcd")]
-    public Task Trimmed_program_on_the_core_package_detects_its_optional_packages() => CheckCoreAsync(isTrimmed: true);
+    [Fact(Explicit = true)]
+    public Task Trimmed_program_on_the_core_package_detects_its_optional_packages()
+    {
+        Tools.Require("etcd");
+        return CheckCoreAsync(isTrimmed: true);
+    }
 
-    [LongFact("gcc")]
+    [Fact(Explicit = true)]
     public async Task Native_program_on_the_core_package_searches_without_the_optional_packages()
     {
+        Tools.Require("gcc");
         using var folder = new DataFolder();
         var optional = s_optional.Where(o => o.Step is not ("s3" or "etcd")).ToList();
         var program = await PublishCoreAsync(folder, "native", "PublishAot=true;DebugType=none");

@@ -54,7 +54,7 @@ public sealed partial class PackageTests
         ]);
         """;
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Trimmed_program_writes_searches_and_reopens_an_embedded_database()
     {
         using var folder = new DataFolder();

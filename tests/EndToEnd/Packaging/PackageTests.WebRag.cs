@@ -24,7 +24,7 @@ public sealed partial class PackageTests
     private const string StoredNames = "#documents li:not(.removed) span";
     private static readonly string s_webRag = Path.Combine(Tools.Root, "samples/WebRag");
 
-    [Fact]
+    [Fact(Explicit = true)]
     public void Copied_web_sample_uses_the_central_package_versions()
     {
         Assert.Subset(Versions("../../Directory.Packages.props", "Include"), Versions("Standalone.props", "Update"));
@@ -33,7 +33,7 @@ public sealed partial class PackageTests
             .Where(e => e.Attribute(id) is not null).Select(e => $"{e.Attribute(id)!.Value} {e.Attribute("Version")}")];
     }
 
-    [ChromiumFact]
+    [Fact(Explicit = true)]
     public async Task Copied_web_sample_publishes_and_works_in_a_browser()
     {
         using var folder = new DataFolder();

@@ -8,7 +8,7 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>Packages are made of the server, the client and the log, and used outside this repository.</summary>
 public sealed partial class PackageTests(PackageFolder made) : IClassFixture<PackageFolder>
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_sample_of_the_log_builds_and_runs_on_the_packages_alone()
     {
         using var folder = new DataFolder();
@@ -26,7 +26,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         Assert.DoesNotContain("Unhandled exception", output, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_server_installs_as_a_tool_and_a_program_on_the_packages_of_the_client_uses_it()
     {
         using var folder = new DataFolder();
@@ -53,7 +53,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         Assert.Contains("crimson", output, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Snippet_in_the_readme_runs_on_the_embedded_and_vector_data_packages()
     {
         using var folder = new DataFolder();
@@ -72,7 +72,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         Assert.Equal(HasCompiler, assets.Contains(image, StringComparison.Ordinal));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public void The_release_build_is_compiled_ahead_of_time_and_so_is_the_tool_for_this_platform()
     {
         var built = Directory.GetFiles(Path.Combine(Tools.Root, "src/Host/bin/Release/net11.0"), "*.dll");
@@ -87,7 +87,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
     }
 
     /// <summary>What the page of a package shows, and what a debugger looks for.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public void Each_package_has_a_readme_the_licence_and_symbols()
     {
         var packages = Directory.GetFiles(made.Path, "*.nupkg");

@@ -1,7 +1,7 @@
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>A private Wine installation, and the win-x64 build of tests/Wine. Both are created on first use.</summary>
-public sealed class WinePrefix : IAsyncLifetime
+public sealed class WinePrefix : IAsyncDisposable
 {
     private static readonly string s_launcher = Path.Combine(Tools.Root, "tests/Wine/bin/Release/win-x64/MiniMilvus.Wine.exe");
     private readonly DataFolder _folder = new(isUnderTest: false);
@@ -12,6 +12,7 @@ public sealed class WinePrefix : IAsyncLifetime
 
     public async Task<string[]> CommandAsync(params string[] arguments)
     {
+        Tools.Require("wine");
         await (_created ??= CreateAsync());
         return InPrefix(["wine", s_launcher, .. arguments]);
     }
@@ -24,9 +25,7 @@ public sealed class WinePrefix : IAsyncLifetime
         return output;
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_created is not null)
         {

@@ -5,7 +5,7 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>The Windows code paths, under Wine. The solution must have been built in Release.</summary>
 public sealed class WineTests(WinePrefix wine) : IClassFixture<WinePrefix>
 {
-    [LongFact("wine")]
+    [Fact(Explicit = true)]
     public async Task Server_maps_more_than_its_memory_limit_collects_mapped_files_and_survives_a_kill()
     {
         const int segments = 3, rows = 10_000, vectorBytes = segments * rows * Ledger.Dimension * sizeof(float);
@@ -49,18 +49,18 @@ public sealed class WineTests(WinePrefix wine) : IClassFixture<WinePrefix>
         await UntilAsync(restarted, () => !mapped.Any(File.Exists) && Directory.GetFiles(folder.Data, ".minimilvus-deleted-*") is []);
     }
 
-    [LongFact("wine")]
-    public Task Embedded_tests_pass() => RunAsync("test", "MiniMilvus.Embedded.Tests");
+    [Fact(Explicit = true)]
+    public Task Embedded_tests_pass() => TestAsync("MiniMilvus.Embedded.Tests");
 
     /// <summary>One excluded test starts the SDK, which the prefix lacks. The other needs the thread pool to itself.</summary>
-    [LongFact("wine")]
-    public Task Storage_tests_pass() => RunAsync("test", "MiniMilvus.Storage.Tests",
+    [Fact(Explicit = true)]
+    public Task Storage_tests_pass() => TestAsync("MiniMilvus.Storage.Tests",
         "A_process_that_has_ended_is_not_alive", "An_answer_comes_also_when_every_thread_of_the_pool_waits_for_it");
 
-    [LongFact("wine")]
-    public Task Backup_and_repair_tests_pass() => RunAsync("test", "MiniMilvus.Maintenance.Tests");
+    [Fact(Explicit = true)]
+    public Task Backup_and_repair_tests_pass() => TestAsync("MiniMilvus.Maintenance.Tests");
 
-    [LongFact("wine")]
+    [Fact(Explicit = true)]
     public async Task Course_solution_passes_its_checks_and_keeps_rows_on_a_real_disk()
     {
         using var folder = new DataFolder();
@@ -71,6 +71,9 @@ public sealed class WineTests(WinePrefix wine) : IClassFixture<WinePrefix>
 
         Task<string> TypeAsync(string lines) => WinePrefix.RunAsync(["sh", "-c", "echo \"$0\" | \"$@\"", lines, .. database]);
     }
+
+    private Task TestAsync(string suite, params string[] excluded) =>
+        RunAsync(suite, "--filter", string.Join('&', excluded.Select(test => $"FullyQualifiedName!~{test}").Prepend("Speed!=Slow")));
 
     private async Task RunAsync(params string[] arguments) => await WinePrefix.RunAsync(await wine.CommandAsync(arguments));
 

@@ -11,9 +11,9 @@ public sealed class LogStoreProcessTests : IAsyncLifetime
 
     private string[] Place => ["stores", _stores.Coordinator, Path.Combine(_stores.Folder.Path, "finished")];
 
-    public async Task InitializeAsync() => _stores = await LogStores.StartWithoutServerAsync(stores: 3);
+    public async ValueTask InitializeAsync() => _stores = await LogStores.StartWithoutServerAsync(stores: 3);
 
-    public async Task DisposeAsync() => await _stores.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _stores.DisposeAsync();
 
     [Fact]
     public async Task Kills_and_stops_of_writers_and_stores_lose_nothing_and_double_nothing()

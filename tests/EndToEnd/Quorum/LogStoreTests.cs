@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using MiniMilvus.Client;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
 

@@ -5,9 +5,9 @@ public sealed class ThreeLogStores : IAsyncLifetime
 {
     private LogStores _deployment = null!;
 
-    public async Task InitializeAsync() => _deployment = await LogStores.StartAsync(stores: 3);
+    public async ValueTask InitializeAsync() => _deployment = await LogStores.StartAsync(stores: 3);
 
-    public async Task DisposeAsync() => await (_deployment?.DisposeAsync() ?? default);
+    public async ValueTask DisposeAsync() => await (_deployment?.DisposeAsync() ?? default);
 
     internal async Task<LogStores> AllRunningAsync()
     {

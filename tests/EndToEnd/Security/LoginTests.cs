@@ -12,9 +12,10 @@ public sealed class LoginTests
     private static readonly string[] s_settings = ["--common.security.authorizationEnabled", "true",
         "--common.security.defaultRootPassword", Password];
 
-    [ConditionalFact<NodeSdk>]
+    [Fact]
     public async Task The_Node_SDK_logs_in_and_manages_users_and_roles()
     {
+        Tools.RequireNodeSdk();
         using var folder = new DataFolder();
         await using (var server = await ServerProcess.StartAsync(folder.Data, s_settings))
         {

@@ -9,9 +9,9 @@ public sealed class TlsServer : IAsyncLifetime
 
     internal ServerProcess Process { get; private set; } = null!;
 
-    public async Task InitializeAsync() => Process = await ServerProcess.StartAsync(_folder.Data, Settings(Files, 1));
+    public async ValueTask InitializeAsync() => Process = await ServerProcess.StartAsync(_folder.Data, Settings(Files, 1));
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (Process?.DisposeAsync() ?? default);
         Files.Dispose();

@@ -20,9 +20,10 @@ public sealed class TlsTests(TlsServer shared) : IClassFixture<TlsServer>, IDisp
         _folder.Dispose();
     }
 
-    [ConditionalFact<NodeSdk>]
+    [Fact]
     public async Task The_Node_SDK_connects_with_our_authority()
     {
+        Tools.RequireNodeSdk();
         var server = shared.Process;
         var (code, output) = await Tools.RunAsync(
             TimeSpan.FromMinutes(2), "node", ["--test-reporter=tap", "secure.mjs"], Path.Combine(Tools.Root, "tests/EndToEnd/node"),

@@ -1,4 +1,5 @@
-using Xunit.Abstractions;
+using Xunit.Sdk;
+using Xunit.v3;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -7,12 +8,11 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] s_longest =
         [nameof(MemoryTests), nameof(KillTests), nameof(DamageTests), nameof(LogStoreTests), nameof(SharedS3), nameof(NodeSuiteTests),
-            nameof(BucketCacheTests), nameof(KillLoadTests), nameof(LogProcessTests), nameof(PackageTests)];
+            nameof(BucketCacheTests), nameof(KillLoadTests), nameof(LogProcessTests)];
 
-    public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
-        testCollections.OrderBy(c => Array.FindIndex(s_longest, name => c.DisplayName.Contains(name, StringComparison.Ordinal)) switch
-        {
-            < 0 => s_longest.Length,
-            var at => at,
-        });
+    public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)
+        where T : ITestCollection => [.. testCollections.OrderBy(collection => RankOf(collection.TestCollectionDisplayName))];
+
+    private static int RankOf(string collection) =>
+        s_longest.TakeWhile(name => !collection.Contains(name, StringComparison.Ordinal)).Count();
 }

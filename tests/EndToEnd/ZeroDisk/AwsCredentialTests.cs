@@ -51,7 +51,7 @@ public sealed class AwsCredentialTests : IAsyncLifetime
     private RequestDelegate? _fault;
     private TimeSpan _lifetime = TimeSpan.FromHours(1);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _s3 = (await FakeS3.StartAsync()).As(Storage.S3.S3Profile.Generic);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -66,7 +66,7 @@ public sealed class AwsCredentialTests : IAsyncLifetime
         await File.WriteAllTextAsync($"{_home.Path}/token", Token);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _issuer.DisposeAsync();
         await _s3.DisposeAsync();
@@ -115,10 +115,10 @@ public sealed class AwsCredentialTests : IAsyncLifetime
         await AssertWaitsAsync(variables, cause);
     }
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public Task Missing_token_file_is_named() => AssertWaitsAsync($"{WebIdentity}.absent", "token.absent");
 
-    [LongFact]
+    [Fact(Explicit = true)]
     public async Task Silent_issuer_times_out()
     {
         _fault = context => Task.Delay(Timeout.Infinite, context.RequestAborted);

@@ -15,17 +15,19 @@ public sealed class GatewayPhaseTests
     private const int Rows = 20;
     private static readonly TimeSpan s_poll = TimeSpan.FromMilliseconds(20), s_deadline = TimeSpan.FromMinutes(3);
 
-    [ToolFact("minio")]
+    [Fact]
     public async Task Server_survives_mixed_faults_in_every_phase()
     {
+        Tools.Require("minio");
         await using var minio = await MinioServer.StartAsync();
         await LiveAsync(minio, "mixed",
             [.. GatewayFault.All.Where(f => f.Name is "200 static page" or "404 page" or "403 AccessDenied" or "cut error")]);
     }
 
-    [LongFact("minio")]
+    [Fact(Explicit = true)]
     public async Task Server_survives_every_fault_in_every_phase()
     {
+        Tools.Require("minio");
         await using var minio = await MinioServer.StartAsync();
         var failures = new ConcurrentQueue<string>();
 

@@ -10,7 +10,7 @@ public sealed class LockedStoreTests : IAsyncLifetime
     private FakeS3 _bucket = null!;
     private ZeroDiskServices _services = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _bucket = await FakeS3.StartAsync();
         _bucket.Conditions[s_condition] = OnCondition.Rejects;
@@ -18,16 +18,17 @@ public sealed class LockedStoreTests : IAsyncLifetime
         _services.Start();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _services.DisposeAsync();
         await _bucket.DisposeAsync();
         _folder.Dispose();
     }
 
-    [ToolFact("etcd")]
+    [Fact]
     public async Task After_a_kill_every_acked_row_is_found_once_and_a_store_that_changed_its_answer_is_refused()
     {
+        Tools.Require("etcd");
         var nothing = Path.Combine(_folder.Data, "nothing");
         var ledger = new Ledger("locked");
         await using (var first = await ServerProcess.StartAsync(nothing, _services.Arguments))

@@ -12,9 +12,10 @@ public sealed class LostMachineTests(SharedMinio minio)
     private static readonly string[] s_login = ["--common.security.authorizationEnabled", "true"];
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
 
-    [ToolFact("minio")]
+    [Fact]
     public async Task Server_with_an_empty_folder_finds_everything_and_a_second_one_waits_for_it()
     {
+        Tools.Require("minio");
         var bucket = minio.NewBucket();
         string token;
         await using (var lost = new Machine(bucket))
@@ -47,9 +48,10 @@ public sealed class LostMachineTests(SharedMinio minio)
         Assert.Empty(second.Server.Complaints().Concat(third.Server.Complaints()));
     }
 
-    [ToolFact("minio")]
+    [Fact]
     public async Task Embedded_database_with_an_empty_folder_finds_everything_and_fences_the_old_one()
     {
+        Tools.Require("minio");
         var bucket = minio.NewBucket();
         await using Machine lost = new(bucket), next = new(bucket);
         await using var old = await lost.OpenEmbeddedAsync();

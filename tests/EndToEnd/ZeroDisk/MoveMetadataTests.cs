@@ -13,9 +13,10 @@ public sealed class MoveMetadataTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [ToolFact("minio", "etcd")]
+    [Fact]
     public async Task Metadata_moves_from_a_folder_to_the_bucket_to_a_cluster_on_etcd_and_back()
     {
+        Tools.Require("minio", "etcd");
         await using var minio = await MinioServer.StartAsync();
         await using var services = new ZeroDiskServices(_folder.Data, []);
         services.Start();

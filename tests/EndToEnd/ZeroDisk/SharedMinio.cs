@@ -10,9 +10,9 @@ public sealed class SharedMinio : IAsyncLifetime
 
     internal S3Options NewBucket() => _server!.Options with { Bucket = $"{Guid.NewGuid():N}" };
 
-    public async Task InitializeAsync() => _server = Tools.IsOnPath("minio") ? await MinioServer.StartAsync() : null;
+    public async ValueTask InitializeAsync() => _server = Tools.IsOnPath("minio") ? await MinioServer.StartAsync() : null;
 
-    public Task DisposeAsync() => _server?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;
 }
 
 [CollectionDefinition(nameof(SharedMinio))]

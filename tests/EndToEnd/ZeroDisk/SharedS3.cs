@@ -13,16 +13,16 @@ public sealed class SharedS3 : IAsyncLifetime
     private readonly int _port = ReservedPorts.Take(51); // see radosgw.sh
     private readonly List<FakeS3> _servers = [];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
-        if (Tools.IsLong && ZeroDiskTools.SkipReason is null)
+        if (Tools.IsLong && Tools.IsOnPath("radosgw"))
         {
             var (code, output) = await RadosgwAsync("start", _folder.Data, $"{_port}", $"{Environment.ProcessId}");
             Assert.True(code == 0, output);
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (Directory.Exists(_folder.Data))
         {
@@ -41,7 +41,11 @@ public sealed class SharedS3 : IAsyncLifetime
     public async Task<string[]> BucketAsync(string name)
     {
         var (address, user, secret) = ($"http://127.0.0.1:{_port}", "test-access", "test-secret");
-        if (!Tools.IsLong)
+        if (Tools.IsLong)
+        {
+            Tools.Require("radosgw");
+        }
+        else
         {
             var server = (await FakeS3.StartAsync()).As(S3Profile.Generic);
             _servers.Add(server);

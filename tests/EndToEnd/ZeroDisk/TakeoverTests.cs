@@ -2,7 +2,6 @@ using System.Diagnostics;
 using MiniMilvus.EndToEnd.Chaos;
 using MiniMilvus.Launcher;
 using MiniMilvus.Storage.S3;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -32,22 +31,34 @@ public sealed class TakeoverTests(SharedMinio minio, ITestOutputHelper output) :
     private volatile Uri? _serving;
     private int _compactions;
 
-    public async Task InitializeAsync() => _objects = await S3ObjectStore.OpenAsync(_bucket, TimeProvider.System, default);
+    public async ValueTask InitializeAsync() => _objects = await S3ObjectStore.OpenAsync(_bucket, TimeProvider.System, default);
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _objects.Dispose();
         await Task.WhenAll(_machines.Select(machine => machine.DisposeAsync().AsTask()));
     }
 
-    [ToolFact("minio")]
-    public Task History_is_linearizable_after_a_kill_and_a_freeze() => RunAsync(rounds: 2, latencyMs: 0);
+    [Fact]
+    public Task History_is_linearizable_after_a_kill_and_a_freeze()
+    {
+        Tools.Require("minio");
+        return RunAsync(rounds: 2, latencyMs: 0);
+    }
 
-    [LongFact("minio")]
-    public Task History_is_linearizable_after_50_takeovers_on_a_fast_bucket() => RunAsync(rounds: 50, latencyMs: 0);
+    [Fact(Explicit = true)]
+    public Task History_is_linearizable_after_50_takeovers_on_a_fast_bucket()
+    {
+        Tools.Require("minio");
+        return RunAsync(rounds: 50, latencyMs: 0);
+    }
 
-    [LongFact("minio")]
-    public Task History_is_linearizable_after_50_takeovers_on_a_slow_bucket() => RunAsync(rounds: 50, latencyMs: 50);
+    [Fact(Explicit = true)]
+    public Task History_is_linearizable_after_50_takeovers_on_a_slow_bucket()
+    {
+        Tools.Require("minio");
+        return RunAsync(rounds: 50, latencyMs: 50);
+    }
 
     private async Task RunAsync(int rounds, int latencyMs)
     {

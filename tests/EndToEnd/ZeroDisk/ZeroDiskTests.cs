@@ -9,21 +9,22 @@ public sealed class ZeroDiskTests(SharedS3 s3) : IAsyncLifetime
 
     private string[] Arguments => _services.Arguments;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _services = new ZeroDiskServices(_folder.Data, await s3.BucketAsync("kills"));
         _services.Start();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _services.DisposeAsync();
         _folder.Dispose();
     }
 
-    [ConditionalFact<ZeroDiskTools>]
+    [Fact]
     public async Task After_a_kill_every_acked_row_is_found_once_and_no_file_was_written()
     {
+        Tools.Require("etcd");
         var nothing = Path.Combine(_folder.Data, "nothing");
         var ledger = new Ledger("zero");
         await using (var first = await ServerProcess.StartAsync(nothing, Arguments))
@@ -61,10 +62,4 @@ public sealed class ZeroDiskTests(SharedS3 s3) : IAsyncLifetime
         Assert.Contains("does not exist", mistyped.Output, StringComparison.Ordinal); // It was not created and then found empty.
         Assert.False(Directory.Exists(nothing), "no data folder");
     }
-}
-
-/// <summary>Requires etcd, and in long runs a real S3 server.</summary>
-internal sealed class ZeroDiskTools : ITestCondition
-{
-    public static string? SkipReason => Tools.IsLong ? Tools.SkipReason("etcd", "radosgw") : Tools.SkipReason("etcd");
 }

@@ -9,21 +9,22 @@ public sealed class ZeroDiskVerbTests(SharedS3 s3) : IAsyncLifetime
     private readonly DataFolder _folder = new(isUnderTest: false);
     private ZeroDiskServices _services = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _services = new ZeroDiskServices(_folder.Data, await s3.BucketAsync("verbs"));
         _services.Start();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _services.DisposeAsync();
         _folder.Dispose();
     }
 
-    [LongFact("etcd", "radosgw")]
+    [Fact(Explicit = true)]
     public async Task Inspect_verify_and_doctor_look_at_a_bucket_and_an_etcd_and_write_nothing()
     {
+        Tools.Require("etcd", "radosgw");
         var nothing = Path.Combine(_folder.Data, "nothing");
         var ledger = new Ledger("zero");
         int code;

@@ -13,7 +13,7 @@ internal sealed record Answer(int? Status, string Detail, byte[] Body);
 /// A real server process with a collection whose answers are known. Every call has a deadline of its own; after a batch the process must
 /// live, the collection must answer right and the log must not complain.
 /// </summary>
-public sealed class PortServer : IAsyncLifetime, IDisposable
+public sealed class PortServer : IAsyncLifetime
 {
     internal const string Known = "known";
     private const int Rows = 50, Dimension = 4;
@@ -38,7 +38,7 @@ public sealed class PortServer : IAsyncLifetime, IDisposable
         }
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await ServerProcess.StartAsync(_folder.Data);
         (Grpc, Http) = (EndPoint(_server.GrpcAddress), EndPoint(_server.HttpAddress));
@@ -60,14 +60,10 @@ public sealed class PortServer : IAsyncLifetime, IDisposable
         await RequireRightAsync("the start");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _server.DisposeAsync();
-    }
-
-    public void Dispose()
-    {
         _http.Dispose();
         _folder.Dispose();
     }

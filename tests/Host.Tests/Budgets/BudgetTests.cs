@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Reflection;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Host.Tests.Budgets;
 
@@ -9,7 +8,7 @@ namespace MiniMilvus.Host.Tests.Budgets;
 public sealed class BudgetTests(Costs costs, ITestOutputHelper output) : IClassFixture<Costs>
 {
     /// <summary>Searches have 20 KB to spare: on a starved machine, more awaits suspend and periodic work enters every sample.</summary>
-    [ConditionalTheory<ReleaseBuild>]
+    [Theory]
     [InlineData("bytes allocated per vector search, growing", 68_000)]
     [InlineData("bytes allocated per filtered search, growing", 68_000)]
     [InlineData("bytes allocated per metadata search, growing", 72_000)]
@@ -34,19 +33,19 @@ public sealed class BudgetTests(Costs costs, ITestOutputHelper output) : IClassF
     [InlineData("bucket PUTs for segments per flush", 11)]
     public void Cost_is_within_its_budget(string cost, long budget)
     {
+        Assert.SkipWhen(IsDebugBuild, "a Debug build allocates for every async call");
         output.WriteLine($"{cost}: {costs[cost]} of {budget}");
         Assert.True(costs[cost] <= budget, $"{cost}: {costs[cost]} exceeds the budget of {budget}");
         Assert.True(2 * costs[cost] >= budget, $"{cost}: {costs[cost]} is below half of {budget}; lower the budget or fix the measurement");
     }
 
-    [ConditionalTheory<Linux>]
+    [Theory]
     [InlineData("bytes read per replayed row, folder", 3_500)]
-    public void Cost_that_the_kernel_counts_is_within_its_budget(string cost, long budget) => Cost_is_within_its_budget(cost, budget);
-
-    private sealed class ReleaseBuild : ITestCondition
+    public void Cost_that_the_kernel_counts_is_within_its_budget(string cost, long budget)
     {
-        public static string? SkipReason => typeof(Costs).Assembly.GetCustomAttribute<DebuggableAttribute>()?.IsJITOptimizerDisabled == true
-            ? "not applicable: a Debug build allocates for every async call"
-            : null;
+        Tools.RequireLinux();
+        Cost_is_within_its_budget(cost, budget);
     }
+
+    private static bool IsDebugBuild => typeof(Costs).Assembly.GetCustomAttribute<DebuggableAttribute>()?.IsJITOptimizerDisabled == true;
 }

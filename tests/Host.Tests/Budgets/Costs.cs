@@ -20,13 +20,13 @@ public sealed class Costs : IAsyncLifetime
 
     public long this[string cost] => _minimums[cost];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await MeasureFolderAsync();
         await MeasureBucketAsync();
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private static long Allocated() => GC.GetTotalAllocatedBytes(precise: true);
 

@@ -40,7 +40,7 @@ internal sealed class DocumentServer(IObjectStore? bucket) : IAsyncDisposable, I
         await WaitForRowsAsync();
     }
 
-    public Task StopAsync() => Interlocked.Exchange(ref _server, null)?.DisposeAsync() ?? Task.CompletedTask;
+    public Task StopAsync() => Interlocked.Exchange(ref _server, null)?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
     public async Task InsertAsync(int rows)
     {

@@ -10,7 +10,7 @@ public sealed class InsertPrivilegeTests : IAsyncLifetime
 
     private readonly SubscriptionServer _server = SecuredUsers.NewServer();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _server.InitializeAsync();
         await _server.CreateAsync("c");
@@ -18,7 +18,7 @@ public sealed class InsertPrivilegeTests : IAsyncLifetime
         await _server.GrantAsync(Ann, "Insert", "*");
     }
 
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData("loaded", "Upsert")]

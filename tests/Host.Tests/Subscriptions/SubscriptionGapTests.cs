@@ -21,14 +21,14 @@ public sealed class SubscriptionGapTests : IAsyncLifetime
         },
     };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _server.InitializeAsync();
         await _server.CreateAsync("a", shards: 1);
         await _server.PostAsync("aliases/create", new { collectionName = "a", aliasName = "live" });
     }
 
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
     public async Task Recreated_subscription_ends_the_old_stream_and_rejects_its_acknowledgment()

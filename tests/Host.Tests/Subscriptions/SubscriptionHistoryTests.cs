@@ -8,7 +8,7 @@ using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 namespace MiniMilvus.Host.Tests.Subscriptions;
 
 /// <summary>Streams across imports and restored data folders.</summary>
-public sealed class SubscriptionHistoryTests : IAsyncLifetime, IStationSink
+public sealed class SubscriptionHistoryTests : IAsyncDisposable, IStationSink
 {
     private static readonly object s_collection = new { collectionName = "c" };
 
@@ -30,9 +30,7 @@ public sealed class SubscriptionHistoryTests : IAsyncLifetime, IStationSink
         }
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData(true)]

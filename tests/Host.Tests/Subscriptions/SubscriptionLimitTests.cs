@@ -13,7 +13,7 @@ using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 namespace MiniMilvus.Host.Tests.Subscriptions;
 
 /// <summary>Tests that need a server of their own.</summary>
-public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
+public sealed class SubscriptionLimitTests : IAsyncDisposable, IStationSink
 {
     private readonly SubscriptionServer _server;
     private readonly ConcurrentDictionary<string, LogPosition> _truncated = [];
@@ -32,9 +32,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         }
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData("copy", "subscription")]
@@ -315,7 +313,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         return start;
     }
 
-    private Task StartAsync(Func<HostOptions, HostOptions> configure)
+    private ValueTask StartAsync(Func<HostOptions, HostOptions> configure)
     {
         _server.Configure = configure;
         return _server.InitializeAsync();

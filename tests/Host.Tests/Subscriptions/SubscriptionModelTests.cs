@@ -1,5 +1,4 @@
 using MiniMilvus.Contracts.Subscriptions;
-using Xunit.Abstractions;
 using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 
 namespace MiniMilvus.Host.Tests.Subscriptions;
@@ -8,7 +7,7 @@ namespace MiniMilvus.Host.Tests.Subscriptions;
 /// Runs a seeded sequence of operations against a server and a model. A subscriber falls behind and reconnects after arbitrary events. It
 /// must receive exactly the events of each operation, with timestamps between the operation's start and end (C1, C2, C3).
 /// </summary>
-public sealed class SubscriptionModelTests(ITestOutputHelper output) : IAsyncLifetime
+public sealed class SubscriptionModelTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const string Alias = "live", Subscription = "audit";
     private const int EventBytesMax = 400;
@@ -26,9 +25,7 @@ public sealed class SubscriptionModelTests(ITestOutputHelper output) : IAsyncLif
     public static TheoryData<int> Seeds =>
         [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 30 : 2)];
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -8,13 +8,11 @@ using Op = MiniMilvus.Contracts.Subscriptions.Event.Types.Op;
 namespace MiniMilvus.Host.Tests.Subscriptions;
 
 /// <summary>Every row that a collection can hold is delivered, in events of limited size.</summary>
-public sealed class SubscriptionRowTests : IAsyncLifetime
+public sealed class SubscriptionRowTests : IAsyncDisposable
 {
     private readonly SubscriptionServer _server = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
     [InlineData(StorageType.Local)]

@@ -44,7 +44,7 @@ public sealed class SubscriptionServer : IAsyncLifetime
         }
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var options = TestHost.In(Folder) with
         {
@@ -107,7 +107,7 @@ public sealed class SubscriptionServer : IAsyncLifetime
         return copy;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _channel.Dispose();
         Http.Dispose();

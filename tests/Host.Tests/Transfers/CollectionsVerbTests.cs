@@ -7,14 +7,12 @@ using MiniMilvus.Proxy.Figures;
 
 namespace MiniMilvus.Host.Tests.Transfers;
 
-public sealed class CollectionsVerbTests : IAsyncLifetime
+public sealed class CollectionsVerbTests : IAsyncDisposable
 {
     private const string Header = "NAME ROWS SIZE STATE UNFLUSHED UNINDEXED LAST WRITE SUBSCRIPTION LAG\n";
     private readonly SubscriptionServer _server = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _server.DisposeAsync();
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
     public async Task Each_collection_has_its_figures()

@@ -118,10 +118,11 @@ public sealed class ExportTests(RestServer server) : IClassFixture<RestServer>, 
         Assert.Equal(["earlier"], await File.ReadAllLinesAsync(path));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
     public async Task Only_its_owner_can_read_an_exported_file()
     {
+        Tools.RequireLinux();
         var path = _commands.Save("private.jsonl", "earlier");
         Assert.Equal(0, await _commands.RunAsync("export", await FillAsync("secret"), "--to", path));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));

@@ -3,7 +3,6 @@ using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Host.Tests.Transfers;
 

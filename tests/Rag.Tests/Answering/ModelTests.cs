@@ -95,7 +95,7 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
         private List<(EmbeddedPassage Passage, StoredPassage Stored)> _passages = [];
         private Ranker? _ranker;
 
-        public async Task InitializeAsync()
+        public async ValueTask InitializeAsync()
         {
             var cut = Documents
                 .SelectMany(d => Chunker.Cut(d.Name, DocumentReader.Read(d.Name, Encoding.UTF8.GetBytes(d.Text)))
@@ -115,11 +115,11 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
             return new Answerer(_embedder, _crossEncoder, 50, threshold: null, writer: null).Compose(asked, ranking);
         }
 
-        public Task DisposeAsync()
+        public ValueTask DisposeAsync()
         {
             _crossEncoder.Dispose();
             _embedder.Dispose();
-            return Task.CompletedTask;
+            return ValueTask.CompletedTask;
         }
     }
 }

@@ -6,7 +6,7 @@ using MiniMilvus.Rag.Tests.Library;
 namespace MiniMilvus.Rag.Tests.Answering;
 
 /// <summary>A user's own FAQ beside other files, with the built-in models.</summary>
-public sealed class QuestionHeadingTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
+public sealed class QuestionHeadingTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime
 {
     private const string Campsite = """
         <h1>Pinewood is open for the 2027 season</h1>
@@ -22,7 +22,7 @@ public sealed class QuestionHeadingTests(LibraryServer server) : IClassFixture<L
     private readonly CrossEncoder _crossEncoder = CrossEncoder.Load(Environment.ProcessorCount);
     private DocumentLibrary _library = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var alias = server.NewAlias();
         _library = await DocumentLibrary.OpenAsync(
@@ -36,13 +36,12 @@ public sealed class QuestionHeadingTests(LibraryServer server) : IClassFixture<L
         await _library.AddFolderAsync(folder, null, default);
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose()
+    public ValueTask DisposeAsync()
     {
         _library.Dispose();
         _crossEncoder.Dispose();
         _embedder.Dispose();
+        return ValueTask.CompletedTask;
     }
 
     [Theory]

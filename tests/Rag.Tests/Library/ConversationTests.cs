@@ -5,7 +5,7 @@ using MiniMilvus.Rag.Tests.Support;
 
 namespace MiniMilvus.Rag.Tests.Library;
 
-public sealed class ConversationTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
+public sealed class ConversationTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime
 {
     private const string First = "Who installed the boiler?";
     private readonly string _alias = server.NewAlias();
@@ -13,7 +13,7 @@ public sealed class ConversationTests(LibraryServer server) : IClassFixture<Libr
     private DocumentLibrary _library = null!;
     private Source _notes = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _library = await server.OpenAsync(_alias, writer: _model.AsWriter());
         _notes = await _library.AddFolderAsync(
@@ -25,12 +25,11 @@ public sealed class ConversationTests(LibraryServer server) : IClassFixture<Libr
             null, default);
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose()
+    public ValueTask DisposeAsync()
     {
         _library.Dispose();
         _model.Dispose();
+        return ValueTask.CompletedTask;
     }
 
     [Theory]

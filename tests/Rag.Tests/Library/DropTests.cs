@@ -5,7 +5,7 @@ using MiniMilvus.Rag.Tests.Support;
 
 namespace MiniMilvus.Rag.Tests.Library;
 
-public sealed class DropTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
+public sealed class DropTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime
 {
     private readonly string _alias = server.NewAlias();
     private readonly ScriptedChat _model = new(["It is so [1]."]);
@@ -13,14 +13,13 @@ public sealed class DropTests(LibraryServer server) : IClassFixture<LibraryServe
 
     private IEnumerable<string> Paths => _library.Sources.SelectMany(source => source.Files).Select(file => file.Path);
 
-    public async Task InitializeAsync() => _library = await server.OpenAsync(_alias, writer: _model.AsWriter(), threshold: null);
+    public async ValueTask InitializeAsync() => _library = await server.OpenAsync(_alias, writer: _model.AsWriter(), threshold: null);
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose()
+    public ValueTask DisposeAsync()
     {
         _library.Dispose();
         _model.Dispose();
+        return ValueTask.CompletedTask;
     }
 
     [Theory, InlineData("The wifi password is maple77."), InlineData("Something else entirely.")]

@@ -20,9 +20,10 @@ public sealed class GitIgnoreTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Generated_rules_agree_with_git()
     {
+        Tools.Require("git");
         var (ignored, total) = (0, 0);
         for (var seed = 0; seed < (Tools.IsLong ? 400 : 12); seed++)
         {
@@ -37,9 +38,10 @@ public sealed class GitIgnoreTests : IDisposable
         Assert.InRange(ignored, total / 5, total * 4 / 5);
     }
 
-    [ToolFact("git")]
+    [Fact]
     public async Task Configuration_nested_repositories_and_worktrees_agree_with_git()
     {
+        Tools.Require("git");
         Write("home/.gitconfig", "[include] path = more # comment\n[includeIf \"gitdir:nested/\"]\n\tpath = ~/nested\n");
         Write("home/more", "[Core]\r\n\tExcludesFile = \"~/my #\"ru\\\r\nles ; comment\r\n[core \"other\"]\r\nexcludesFile = none\r\n");
         Write("home/nested", "[core]\nexcludesfile = own-rules\n");

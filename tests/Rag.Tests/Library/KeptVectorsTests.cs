@@ -9,7 +9,7 @@ using MiniMilvus.Rag.Tests.Support;
 namespace MiniMilvus.Rag.Tests.Library;
 
 /// <summary>Counts the passages that each start sends to an endpoint.</summary>
-public sealed class KeptVectorsTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
+public sealed class KeptVectorsTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime
 {
     private const int Files = 70;
 
@@ -21,16 +21,15 @@ public sealed class KeptVectorsTests(LibraryServer server) : IClassFixture<Libra
 
     private Embedder BuiltIn => new(_local, 32, Embedder.BuiltInHash, "built in", IsBuiltIn: true);
 
-    public Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _folder = server.Write(_alias, [.. Enumerable.Range(0, Files).Select(i => ($"f/{i}.md", $"Depot {i} has crates."))]);
-        return _mock.StartAsync();
+        await _mock.StartAsync();
     }
 
-    public async Task DisposeAsync() => await _mock.DisposeAsync();
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await _mock.DisposeAsync();
         _endpoints.Dispose();
         _local.Dispose();
     }

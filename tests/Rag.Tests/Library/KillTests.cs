@@ -13,7 +13,6 @@ using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Server;
 using MiniMilvus.Rag.Store;
 using MiniMilvus.Rag.Tests.Support;
-using Xunit.Abstractions;
 
 namespace MiniMilvus.Rag.Tests.Library;
 
@@ -31,13 +30,13 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     private int _outages; // odd while the server is down
     private volatile int _seen;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _model.StartAsync();
         _server = await ServerProcess.StartAsync(PathOf("server"), 0, 0, default);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_sample?.DisposeAsync() ?? default);
         await _server.DisposeAsync();

@@ -21,7 +21,7 @@ public sealed class LibraryServer : IAsyncLifetime
 
     internal WordsEmbedder Model { get; } = new();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var folder = Path.Combine(_folder.Path, "server");
         var options = TestHost.In(folder);
@@ -29,7 +29,7 @@ public sealed class LibraryServer : IAsyncLifetime
         Client = Connect();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         Client.Dispose();
         await _server!.DisposeAsync();

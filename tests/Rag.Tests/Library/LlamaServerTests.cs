@@ -24,9 +24,10 @@ public sealed class LlamaServerTests(LibraryServer server) : IClassFixture<Libra
         ReservedPorts.Release(_port);
     }
 
-    [ConditionalFact<LlamaCpp>]
+    [Fact]
     public async Task Answers_and_follow_ups_stream_without_their_reasoning()
     {
+        Tools.Require("llama-server");
         await StartAsync(["<think>", "Perhaps ten?", "</think>", "Twenty", " whole days", " [1]!"], axis: 0, "--chat-template", "chatml");
         using var writer = AnswerWriter.Connect(_endpoints, Address, "any", WriterLimits.Default);
         using var library = await server.OpenAsync(_alias, writer: writer);
@@ -44,9 +45,10 @@ public sealed class LlamaServerTests(LibraryServer server) : IClassFixture<Libra
         Assert.Equal(2, conversation!.Turns.Length);
     }
 
-    [ConditionalFact<LlamaCpp>]
+    [Fact]
     public async Task Passage_above_the_token_limit_is_embedded_and_another_model_of_the_same_name_embeds_everything_again()
     {
+        Tools.Require("llama-server");
         var folder = server.Write(_alias, ("notes/long.md", string.Concat(Enumerable.Repeat("员工出差之前应当提交申请。", 30))));
         var collections = new List<string>();
         foreach (var axis in new[] { 0, 0, 9 })
@@ -97,10 +99,5 @@ public sealed class LlamaServerTests(LibraryServer server) : IClassFixture<Libra
         _llama?.WaitForExit();
         _llama?.Dispose();
         _llama = null;
-    }
-
-    private sealed class LlamaCpp : ITestCondition
-    {
-        public static string? SkipReason => Tools.SkipReason("llama-server");
     }
 }

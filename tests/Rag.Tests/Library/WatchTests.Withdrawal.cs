@@ -12,10 +12,11 @@ public sealed partial class WatchTests
     private static readonly string[] Secret =
         ["armored.md", "binary.md", "closed/a.md", "deleted.md", "denied.md", "emptied.md", "excluded.md", "ignored/a.md", "large.md"];
 
-    [ConditionalFact<Linux>]
+    [Fact]
     [SupportedOSPlatform("linux")]
     public async Task Files_that_become_secret_are_deleted_from_the_store_and_reported_by_reason()
     {
+        Tools.RequireLinux();
         await StartWithSecretsAsync();
         MakeSecret();
         await UntilAsync(async () => await _library.CountPassagesAsync(default) == 1 && _library.Status.IsComplete);
@@ -29,10 +30,11 @@ public sealed partial class WatchTests
         await UntilAsync(() => Indexed.SequenceEqual(["a.txt", "closed/a.md", "denied.md"]));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     [SupportedOSPlatform("linux")]
     public async Task Files_that_became_secret_while_unwatched_are_not_served_before_the_next_scan()
     {
+        Tools.RequireLinux();
         await StartWithSecretsAsync();
         await _stop.CancelAsync();
         await _watching;
@@ -104,9 +106,10 @@ public sealed partial class WatchTests
         Assert.Equal(["a.txt", "edited.txt", "new.txt"], await FoundAsync(_library));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task Only_indexed_folders_are_watched_and_a_recreated_source_keeps_one_instance()
     {
+        Tools.RequireLinux();
         string[] folders = ["..", "kept", "later/sub", "node_modules/a", "out/a", ".cache", "store"];
         Array.ForEach(folders, folder => Directory.CreateDirectory(At(folder)));
         Write(".gitignore", "out/\n");

@@ -4,7 +4,7 @@ using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Tests.Library;
 
-public sealed partial class WatchTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
+public sealed partial class WatchTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime
 {
     private const string Old = "The code is 1111.", New = "The code is 2222.";
 
@@ -19,21 +19,17 @@ public sealed partial class WatchTests(LibraryServer server) : IClassFixture<Lib
 
     private IEnumerable<string> Indexed => _library.Sources[0].Files.Where(f => f.Passages > 0).Select(f => f.Path);
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         Write("a.txt", Old);
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         server.Model.BeforeEmbedding = _ => Task.CompletedTask;
         await _stop.CancelAsync();
         await _watching;
-    }
-
-    public void Dispose()
-    {
         _library.Dispose();
         _stop.Dispose();
     }

@@ -9,12 +9,13 @@ public sealed class PrivateStoreTests(LibraryServer server) : IClassFixture<Libr
 {
     private readonly string _alias = server.NewAlias();
 
-    [ConditionalTheory<Linux>]
+    [Theory]
     [InlineData("dropped/a.md", "700")]
     [InlineData("unrelated.md", "755")]
     [SupportedOSPlatform("linux")]
     public void Existing_store_becomes_private_and_unrelated_content_does_not(string file, string rootMode)
     {
+        Tools.RequireLinux();
         server.Write(_alias, ("server/log", "secret"), (file, "text"));
         var data = server.FolderOf(_alias);
         File.SetUnixFileMode(data, (UnixFileMode)Convert.ToInt32("755", 8));

@@ -4,7 +4,7 @@ using MiniMilvus.Launcher;
 namespace MiniMilvus.Rag.Tests.Server;
 
 /// <summary>Several real processes on one store, of which the owner has a language model.</summary>
-public sealed class SharedModelTests : IAsyncLifetime, IDisposable
+public sealed class SharedModelTests : IAsyncLifetime
 {
     private const string Secret = "481516";
     private static readonly TimeSpan s_limit = TimeSpan.FromMinutes(4);
@@ -12,11 +12,13 @@ public sealed class SharedModelTests : IAsyncLifetime, IDisposable
     private readonly TemporaryFolder _folder = new();
     private readonly MockEndpoint _model = new();
 
-    public Task InitializeAsync() => _model.StartAsync();
+    public async ValueTask InitializeAsync() => await _model.StartAsync();
 
-    public async Task DisposeAsync() => await _model.DisposeAsync();
-
-    public void Dispose() => _folder.Delete();
+    public async ValueTask DisposeAsync()
+    {
+        await _model.DisposeAsync();
+        _folder.Delete();
+    }
 
     [Fact]
     public async Task Owners_model_gets_the_documents_only_of_a_run_that_names_it()

@@ -1,6 +1,7 @@
 using System.Globalization;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.World;
+using Xunit.MicrosoftTestingPlatform;
 using Terminal = System.Console;
 
 namespace MiniMilvus.Simulation.Console;
@@ -17,6 +18,12 @@ internal static class Program
 
     public static int Main(string[] args)
     {
+        // A command starts with its name, and the arguments of a test run with an option.
+        if (args is [['-', '-', ..] and not "--help", ..])
+        {
+            return TestPlatformTestFramework.RunAsync(args, SelfRegisteredExtensions.AddSelfRegisteredExtensions).GetAwaiter().GetResult();
+        }
+
         CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
         return args is ["serve"] ? Serve() : new Verbs().Run(args);
     }

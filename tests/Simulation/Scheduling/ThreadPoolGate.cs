@@ -18,7 +18,7 @@ internal static class ThreadPoolGate
         if (KnownThreadPool.Queue is not { } queue || KnownThreadPool.Dispatch is not { } dispatch
             || !ThreadPool.SetMinThreads(1, 1) || !ThreadPool.SetMaxThreads(1, 1))
         {
-            throw new NotSupportedException(KnownThreadPool.SkipReason ?? "the thread pool cannot be limited to one thread");
+            throw new NotSupportedException(KnownThreadPool.Problem ?? "the thread pool cannot be limited to one thread");
         }
 
         (s_queue, s_dispatch) = (queue, dispatch);

@@ -5,12 +5,13 @@ namespace MiniMilvus.Storage.Tests.Disk;
 
 public sealed class BackgroundThreadTests
 {
-    [ConditionalTheory<Linux>]
+    [Theory]
     [InlineData(BackgroundThread.Graphs, 0)]
     [InlineData(BackgroundThread.Files, 0)]
     [InlineData(BackgroundThread.Graphs, 19)]
     public void Background_thread_gets_the_shortest_slice_and_never_a_higher_priority(int nice, int earlier)
     {
+        Tools.RequireLinux();
         var (inherited, actual, sched) = (0, 0, "");
         var failure = default(Exception);
         var thread = new Thread(() =>

@@ -99,9 +99,10 @@ public sealed class FileViewTests : IDisposable
         Assert.Empty(Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task Mapped_object_holds_no_descriptor()
     {
+        Tools.RequireLinux();
         using var view = await (await OpenAsync()).ViewAsync("a", default);
 
         Assert.True(view.IsMapped);

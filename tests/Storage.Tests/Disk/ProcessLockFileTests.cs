@@ -12,9 +12,10 @@ public sealed class ProcessLockFileTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public void Only_an_unlocked_file_proves_an_exit()
     {
+        Tools.RequireLinux();
         End("crashed", hasCrashed: true);
         using var running = ProcessLockFile.TryAcquire(Original, "running")!;
         using var next = ProcessLockFile.TryAcquire(Original, "next")!;
@@ -23,9 +24,10 @@ public sealed class ProcessLockFileTests : IDisposable
         Assert.False(next.HasExited("unknown"));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public void Copied_folder_proves_nothing()
     {
+        Tools.RequireLinux();
         using var running = ProcessLockFile.TryAcquire(Original, "running")!;
         var (file, copy) = (Directory.GetFiles(Original).Single(), Directory.CreateDirectory(Path.Combine(_folder.Path, "copy")).FullName);
         File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
@@ -33,17 +35,19 @@ public sealed class ProcessLockFileTests : IDisposable
         Assert.False(next.HasExited("running"));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public void Process_that_closed_the_folder_may_still_run()
     {
+        Tools.RequireLinux();
         End("closed", hasCrashed: false);
         using var next = ProcessLockFile.TryAcquire(Original, "next")!;
         Assert.False(next.HasExited("closed"));
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public void Crashes_leave_a_bounded_number_of_files()
     {
+        Tools.RequireLinux();
         using var running = ProcessLockFile.TryAcquire(Original, "running")!;
         var own = Directory.GetFiles(Original).Single();
         for (var i = 0; i < 20; i++)

@@ -7,9 +7,10 @@ public sealed class RealDiskTests
 {
     private static readonly CancellationToken Never = CancellationToken.None;
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task More_files_are_written_than_descriptors_are_held()
     {
+        Tools.RequireLinux();
         var folder = new TemporaryFolder();
         var disk = new RealDisk(folder.Path, writingMax: 3);
         var files = new List<IDiskFile>();
@@ -39,9 +40,10 @@ public sealed class RealDiskTests
         folder.Delete();
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public async Task A_file_keeps_its_descriptor_until_a_flush_has_covered_its_bytes()
     {
+        Tools.RequireLinux();
         var folder = new TemporaryFolder();
         var disk = new RealDisk(folder.Path, writingMax: 0);
         await using var file = await disk.OpenAsync("file", DiskOpenMode.CreateNew, Never);
@@ -128,9 +130,10 @@ public sealed class RealDiskTests
         folder.Delete();
     }
 
-    [ConditionalFact<Linux>]
+    [Fact]
     public void Failed_flush_throws()
     {
+        Tools.RequireLinux();
         using var device = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
         var error = Assert.Throws<IOException>(() => NativeMethods.FlushData(device, "/dev/null"));
         Assert.StartsWith("fdatasync /dev/null failed", error.Message, StringComparison.Ordinal);

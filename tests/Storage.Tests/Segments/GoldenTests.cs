@@ -59,9 +59,10 @@ public sealed class GoldenTests
         Assert.Equal("index bytes", Encoding.ASCII.GetString(IndexFile.Decode(index, 55, "golden", of).Span));
     }
 
-    [ConditionalFact<MappedColumnTests.Populate>]
+    [Fact]
     public async Task Block_table_of_an_index_has_its_documented_bytes_and_never_certifies_damage()
     {
+        MappedColumnTests.RequirePopulate();
         var index = await File.ReadAllBytesAsync(Path.Combine(Folder, "index-2.idx"));
         var table = await GoldenAsync("index-2.idx.blocks", IndexBlocks.Encode(index, 55, growth: 0.25f, "golden").ToArray());
         var blocks = new IndexBlocks(table, index, 55, "golden");

@@ -17,10 +17,10 @@ public sealed class Database : IAsyncLifetime, ICollectionFixture<Database>
 
     public MilvusVectorStore Store => new(Client);
 
-    public async Task InitializeAsync() => _embedded = await EmbeddedMilvus.OpenTemporaryAsync(
+    public async ValueTask InitializeAsync() => _embedded = await EmbeddedMilvus.OpenTemporaryAsync(
         new() { Settings = [.. AnyDisk.Settings, new("Proxy:RequestBytesMax", $"{RequestBytesMax}")] });
 
-    public async Task DisposeAsync() => await _embedded.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _embedded.DisposeAsync();
 
     public string NewName() => $"c{Interlocked.Increment(ref _names)}";
 

@@ -5,7 +5,7 @@ using MiniMilvus.Core.Events;
 namespace MiniMilvus.Woodpecker.Tests.Compaction;
 
 /// <summary>The counterexamples of spec/log.pml in which a put arrives after compaction has freed its block number (W3).</summary>
-public sealed class LatePutTests : IAsyncLifetime, IAsyncDisposable
+public sealed class LatePutTests : IAsyncDisposable
 {
     private readonly CompactionWorld _world = new();
     private readonly List<ObjectWoodpecker> _processes = [];
@@ -49,10 +49,6 @@ public sealed class LatePutTests : IAsyncLifetime, IAsyncDisposable
         resumeReader();
         Assert.Equal(0, TestLog.Number(await first));
     }
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     public async ValueTask DisposeAsync()
     {

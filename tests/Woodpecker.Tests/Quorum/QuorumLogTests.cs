@@ -14,7 +14,7 @@ using MiniMilvus.Woodpecker.Quorum;
 namespace MiniMilvus.Woodpecker.Tests.Quorum;
 
 /// <summary>A log at three log stores, some of which are down or do not answer.</summary>
-public sealed partial class QuorumLogTests : IAsyncLifetime
+public sealed partial class QuorumLogTests : IAsyncDisposable
 {
     private static readonly WoodpeckerOptions s_options = TestLog.Small with
     {
@@ -33,9 +33,7 @@ public sealed partial class QuorumLogTests : IAsyncLifetime
 
     private TestStores Stores { get; set; } = new(3, s_options, TimeProvider.System);
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var log in _started)
         {

@@ -11,7 +11,7 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Tests.Quorum;
 
 /// <summary>Several writers on log stores share one data folder. Each has its own disk and object store instance, like a process.</summary>
-public sealed class SharedFolderTests : IAsyncLifetime
+public sealed class SharedFolderTests : IAsyncDisposable
 {
     private static readonly WoodpeckerOptions s_options = TestLog.Small with { Storage = WoodpeckerStorage.Quorum, SegmentBytesMax = 200 };
     private readonly List<(QuorumWoodpecker Log, RecordingStore Objects)> _started = [];
@@ -20,9 +20,7 @@ public sealed class SharedFolderTests : IAsyncLifetime
 
     private TestStores Stores { get; } = new(3, s_options, TimeProvider.System);
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var (log, _) in _started)
         {

@@ -15,10 +15,10 @@ public sealed class StoreLifeTests : IAsyncLifetime
 
     private MemoryMetaStore Meta { get; } = new(TimeProvider.System);
 
-    public async Task InitializeAsync() =>
+    public async ValueTask InitializeAsync() =>
         await PutAsync(DeploymentMark.MetaKey, """{"id":"here","isPlaced":true,"version":1}"""u8.ToArray());
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Fact]
     public async Task Draining_store_takes_no_new_segment_and_counts_those_that_are_left()
