@@ -132,7 +132,8 @@ public sealed class SearchTests
         var list = new JSONArray { Data = { ByteString.CopyFromUtf8("1234567890123456789"), ByteString.CopyFromUtf8("\"x\"") } };
         request.ExprTemplateValues["list"] = new TemplateValue { ArrayVal = new TemplateArrayValue { JsonData = list } };
         Ok((await world.Service.Search(request, world.Call())).Status);
-        Assert.Contains("[1234567890123456789, 'x']", Assert.Single(world.Node.Searches).Where.Expression!.ToText(), StringComparison.Ordinal);
+        var sent = Assert.Single(world.Node.Searches).Where.Expression!;
+        Assert.Contains("[1234567890123456789, 'x']", sent.ToText(), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -55,7 +55,8 @@ public sealed class ByteVectorTests
         var rarity = Math.Log(1 + ((4 - 2 + 0.5) / (2 + 0.5)));
         double Expected(double count, double length) => rarity * count * 3 / (count + (2 * (0.5 + (0.5 * length / 2))));
         Assert.Equal([(float)Expected(2, 3), (float)Expected(1, 2)], found.Scores.ToArray());
-        found = await SearchAsync(world, 10, r => r with { Metric = MetricType.BM25, ByteQueries = [Sparse((7, 1))], Where = World.Where("id == 2") });
+        found = await SearchAsync(
+            world, 10, r => r with { Metric = MetricType.BM25, ByteQueries = [Sparse((7, 1))], Where = World.Where("id == 2") });
         Assert.Equal([(float)Expected(1, 2)], found.Scores.ToArray());
         found = await SearchAsync(world, 10, r => r with { Metric = MetricType.BM25, ByteQueries = [Sparse((1, 1))] });
         Assert.Equal(4, World.Keys(found.Keys)[0]);

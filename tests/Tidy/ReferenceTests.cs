@@ -127,7 +127,7 @@ public sealed class ReferenceTests
     {
         var central = XDocument.Load(Repository.Full("Directory.Packages.props")).Descendants("PackageVersion")
             .Select(e => (string?)e.Attribute("Include") ?? (string)e.Attribute("Update")!).ToHashSet();
-        var files = Projects.Concat(Repository.Files("src", ".props")).Append("Directory.Build.props").Append("Directory.Build.targets");
+        var files = Projects.Concat(Repository.Files("src", ".props")).Concat(["Directory.Build.props", "tests/Directory.Build.targets"]);
         var used = new HashSet<string>();
         var offenders = new List<string>();
         foreach (var file in files)
