@@ -23,6 +23,7 @@ public sealed class RecordedTokenTests
     [InlineData("{'tokenizer':'icu','filter':['lowercase','asciifolding','removepunct']}", "3c3cb780 ccbdffcd ccbdffcd")]
     [InlineData("{'filter':[{'type':'decompounder','word_list':['dampf','schiff','a']},'stop']}", "5ba9b7c1 948c3627 a772f089")]
     [InlineData("{'filter':[{'type':'length','max':9},{'type':'stemmer','language':'turkish'}]}", "31817c55 92c958f1 1ec24e0d")]
+    [Trait("Speed", "Slow")]
     public void Output_is_as_recorded(string parameters, string digests)
     {
         var expected = digests.Split(' ');

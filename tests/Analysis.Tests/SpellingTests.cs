@@ -68,6 +68,7 @@ public sealed class SpellingTests
     /// <summary>MINIMILVUS_TEXTS names a folder with more text in .md files.</summary>
     [Theory]
     [MemberData(nameof(Tokenizers))]
+    [Trait("Speed", "Slow")]
     public void Phrase_from_a_text_is_found_however_either_is_spelled(string tokenizer)
     {
         var lines = Environment.GetEnvironmentVariable("MINIMILVUS_TEXTS") is { } folder
@@ -145,6 +146,7 @@ public sealed class SpellingTests
         Assert.Single(Analyzer("{'filter':[{'type':'stemmer','language':'turkish'}]}").Tokens(forms).Distinct());
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Every_character_has_the_tokens_of_its_decomposition()
     {
         var analyzer = Analyzer("{'tokenizer':'whitespace','filter':['lowercase']}");

@@ -44,6 +44,7 @@ public sealed class UnicodeTableTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Sequences_are_reordered_and_composed_as_in_ICU()
     {
         var random = new Random(1);

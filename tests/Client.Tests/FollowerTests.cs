@@ -25,6 +25,7 @@ public sealed class FollowerTests(RealServer source, FollowerTests.SecondServer 
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Copy_converges_if_the_follower_crashes_after_any_call()
     {
         var collection = await source.CreateAsync();

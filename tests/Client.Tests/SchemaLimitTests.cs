@@ -10,6 +10,7 @@ public sealed class SchemaLimitTests : IDisposable
     public void Dispose() => _folder.Delete();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Limits_of_the_proxy_section_also_apply_to_the_coordinator()
     {
         var options = TestHost.In(_folder.Path);

@@ -121,6 +121,7 @@ public sealed class WorkerTests(RealServer server)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Request_that_cannot_be_repeated_waits_for_a_stopped_server_because_it_was_never_sent()
     {
         var folder = new TemporaryFolder();

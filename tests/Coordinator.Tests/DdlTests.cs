@@ -132,6 +132,7 @@ public sealed class DdlTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task A_drop_that_was_interrupted_is_finished_without_a_restart()
     {
         using var world = new World();
@@ -148,6 +149,7 @@ public sealed class DdlTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task A_pchannel_that_does_not_open_holds_up_its_own_collections_alone()
     {
         using var world = new World();
@@ -176,6 +178,7 @@ public sealed class DdlTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task A_drop_does_not_wait_for_thousands_of_files()
     {
         using var world = new World { Options = new CoordinatorOptions { DropPatience = TimeSpan.FromMilliseconds(10) } };
@@ -249,6 +252,7 @@ public sealed class DdlTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Channels_of_a_node_that_left_during_an_outage_of_the_metadata_are_assigned_anew()
     {
         using var world = new World();

@@ -79,6 +79,7 @@ public sealed class GroupPlanTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Speed", "Slow")]
     public void Any_groups_and_nodes_settle_at_once_within_limits_and_requests(int seed)
     {
         var random = new Random(seed);

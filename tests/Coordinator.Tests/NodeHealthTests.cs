@@ -35,6 +35,7 @@ public sealed class NodeHealthTests : IDisposable
     [InlineData("*>s1 *>s2", "")]
     [InlineData("*>b *>s1", "s1")]
     [InlineData("*>b s1>l1 s1>l2", "s1")]
+    [Trait("Speed", "Slow")]
     public async Task Broken_links_exclude_the_fewest_nodes_once(string cuts, string excluded)
     {
         await StartAsync();
@@ -132,6 +133,7 @@ public sealed class NodeHealthTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Healthy_set_has_no_conflict_and_as_many_roles_as_any_subset()
     {
         var random = new Random(1);

@@ -83,6 +83,7 @@ public sealed class SnapshotTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task Crash_at_any_transaction_leaves_whole_snapshots_and_forks_or_none(bool isApplied)
     {
         const int Segments = 101;
@@ -162,6 +163,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Fork_reaches_past_a_truncation_until_its_segments_are_dropped()
     {
         using var world = await StartAsync();

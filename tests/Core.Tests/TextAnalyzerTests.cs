@@ -60,6 +60,7 @@ public sealed class TextAnalyzerTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [Trait("Speed", "Slow")]
     public void Phrase_matches_exactly_if_some_assignment_of_positions_fits_the_slop(int lettersMax)
     {
         var random = new Random(3);

@@ -31,6 +31,7 @@ public sealed class ColdIndexTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Committed_record_describes_a_cold_index_of_the_column()
     {
         await using var world = new World { Dim = Dim };

@@ -200,6 +200,7 @@ public sealed partial class CompactionTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Compaction_completes_after_a_crash_at_any_step_and_leftovers_are_collected()
     {
         var operations = await CrashedAsync(int.MaxValue, Fault.None);

@@ -30,6 +30,7 @@ public sealed class CrashTests
     [Theory]
     [InlineData(11)]
     [InlineData(12)]
+    [Trait("Speed", "Slow")]
     public async Task Lost_replies_and_refusals_delay_a_compaction_but_change_nothing(int seed)
     {
         var random = new Random(seed);

@@ -117,6 +117,7 @@ public sealed class IndexTests
     }
 
     [Theory, InlineData("HNSW", 0), InlineData("AUTOINDEX", 0), InlineData("HNSW", 400)]
+    [Trait("Speed", "Slow")]
     public async Task Where_codes_serve_the_vectors_the_index_is_searched_by_codes(string type, int begun)
     {
         const int dim = 64;

@@ -152,6 +152,7 @@ public sealed class ManyCollectionsTests
 
     /// <summary>A read for each evicted segment would deliver the log more than fifty times.</summary>
     [Theory, InlineData(120, 1), InlineData(120, 4), InlineData(240, 4)]
+    [Trait("Speed", "Slow")]
     public async Task Passes_over_the_log_do_not_grow_with_the_number_of_evicted_segments(int shards, int insertsEach)
     {
         const int RowBytes = 40;

@@ -6,6 +6,7 @@ using MiniMilvus.Host;
 
 namespace MiniMilvus.Embedded.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class DiskUseTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -17,6 +17,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
     public void Dispose() => _folder.Delete();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Embedded_database_and_server_open_each_others_folder()
     {
         await using (var db = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options))
@@ -49,6 +50,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Second_open_of_a_folder_is_rejected_and_the_first_continues()
     {
         await using var db = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
@@ -79,6 +81,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Every_write_acknowledged_during_disposal_survives()
     {
         var db = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
@@ -161,6 +164,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Writes_are_rejected_when_the_databases_own_memory_reaches_the_limit()
     {
         // The parts may exceed the total, so only the total can reject a write.

@@ -14,6 +14,7 @@ public sealed class NativeMemoryTests : IDisposable
     public void Dispose() => _folder.Delete();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Drop_and_disposal_free_all_chunks_while_searches_race_with_handoffs_and_releases()
     {
         GC.GetTotalMemory(forceFullCollection: true);

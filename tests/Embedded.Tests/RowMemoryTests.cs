@@ -11,6 +11,7 @@ public sealed class RowMemoryTests
     private const int Rows = 64, Dimension = 4096, VectorBytes = Rows * Dimension * sizeof(float);
 
     [Theory, InlineData("drop"), InlineData("flush"), InlineData("dispose")]
+    [Trait("Speed", "Slow")]
     public async Task Fresh_vectors_are_stored_once_and_freed_without_a_garbage_collection(string cause)
     {
         GC.Collect();

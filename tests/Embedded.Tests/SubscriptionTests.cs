@@ -28,6 +28,7 @@ public sealed class SubscriptionTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Disposal_ends_a_subscription_whose_consumer_is_not_reading()
     {
         var db = await EmbeddedMilvus.OpenTemporaryAsync(s_options);

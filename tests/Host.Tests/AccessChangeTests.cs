@@ -102,6 +102,7 @@ public sealed class AccessChangeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Former_name_serves_retries_after_a_restart_but_permits_no_new_write() // (S14)
     {
         await AddUserAsync("ann", "writer");

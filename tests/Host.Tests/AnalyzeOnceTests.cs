@@ -19,6 +19,7 @@ public sealed class AnalyzeOnceTests(RestServer server) : IClassFixture<RestServ
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Speed", "Slow")]
     public async Task Text_is_analyzed_once_across_insert_search_flush_and_delete(int shards)
     {
         var name = $"once{shards}";

@@ -79,6 +79,7 @@ public sealed class AnalyzerUpgradeTests : IAsyncLifetime
 
     /// <summary>Many programs create their collection at every start.</summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Creating_an_existing_collection_again_succeeds_and_keeps_its_version()
     {
         await _server.PostAsync("collections/create", "again", TextRequests.Bm25Schema(English + ", 'analyzer_version': 1"));

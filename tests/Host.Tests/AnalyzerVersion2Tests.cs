@@ -21,6 +21,7 @@ public sealed class AnalyzerVersion2Tests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Existing_and_restored_collections_answer_as_the_released_server_did()
     {
         await AssertAnswersAsync();

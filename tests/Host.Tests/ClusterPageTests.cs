@@ -162,6 +162,7 @@ public sealed class ClusterPageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task With_authorization_the_view_and_the_controls_require_an_administrator()
     {
         await using var server = await StartServerAsync(authorization: true);
@@ -190,6 +191,7 @@ public sealed class ClusterPageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Command_reads_the_client_port_with_the_login_of_an_administrator_and_reports_other_logins_as_rejected()
     {
         await using var server = await StartServerAsync(authorization: true);

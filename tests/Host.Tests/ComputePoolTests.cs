@@ -58,6 +58,7 @@ public sealed class ComputePoolTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Background_work_leaves_a_thread_idle_until_no_searches_come()
     {
         using var searches = new ThreadComputePool("search", 1);

@@ -56,6 +56,7 @@ public sealed class ConnectionsTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task Connection_failure_names_the_role_the_address_and_the_cause(bool asNode)
     {
         var closed = RefusingPort.Take();

@@ -31,6 +31,7 @@ public sealed class CoordinatorSessionTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Node_keeps_its_session_when_a_heartbeat_fails()
     {
         var (heartbeats, repeated) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));

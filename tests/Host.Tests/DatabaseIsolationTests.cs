@@ -98,6 +98,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Import_reads_only_the_folder_of_its_database_unless_an_administrator_asks()
     {
         await GrantEverythingAsync(OwnDatabase, OwnCollection);

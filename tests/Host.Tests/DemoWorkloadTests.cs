@@ -3,6 +3,7 @@ using MiniMilvus.Host.Cluster;
 
 namespace MiniMilvus.Host.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class DemoWorkloadTests : IDisposable
 {
     private const string Name = DemoWorkload.Collection;

@@ -29,6 +29,7 @@ public sealed class FullEtcdTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Server_reports_the_fault_and_keeps_reading_while_a_log_waits_to_roll_over() // (Q8, D7)
     {
         await _server.CreateAsync("c", shards: 1);

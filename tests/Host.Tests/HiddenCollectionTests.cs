@@ -7,6 +7,7 @@ using MiniMilvus.Host.Tests.Subscriptions;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Privileges of the database and cluster levels disclose no collection. See also <see cref="DatabaseIsolationTests"/>.</summary>
+[Trait("Speed", "Slow")]
 public sealed class HiddenCollectionTests : IAsyncLifetime
 {
     private const string Ann = "ann";

@@ -100,6 +100,7 @@ public sealed class HistoryAccessTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Subscription_survives_other_changes_of_access_but_not_a_revocation()
     {
         await _server.PostAsync("aliases/create", new { collectionName = "c", aliasName = "current" });

@@ -177,6 +177,7 @@ public sealed class ImportTests(RestServer server) : IClassFixture<RestServer>
     [InlineData("k.json", "[{\"key\": 1, \"vector\": [1, 2]}, {\"\\ud800\": 1}]", "expected text in UTF-8")]
     [InlineData("l.parquet", "a null in a vector", "row 2, 'vector': expected no null within a list")]
     [InlineData("i.json", "[{\"key\": 1, \"vector\": [1, 2]}, {\"vector\": [1, 2]}]", "key")]
+    [Trait("Speed", "Slow")]
     public async Task Import_of_a_wrong_file_names_file_and_row_and_makes_no_row_visible(string name, string text, string reason)
     {
         var collection = $"wrong_{name[0]}";

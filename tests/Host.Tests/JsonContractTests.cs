@@ -43,6 +43,7 @@ public sealed class JsonContractTests
 
     [Theory]
     [MemberData(nameof(Contexts))]
+    [Trait("Speed", "Slow")]
     public void Generated_contract_reads_and_writes_like_reflection(string name)
     {
         var context = (JsonSerializerContext)s_contexts[name].GetProperty("Default")!.GetValue(null)!;

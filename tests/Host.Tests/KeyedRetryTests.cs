@@ -35,6 +35,7 @@ public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServe
     [InlineData("alias_dropped")]
     [InlineData("partition_dropped")]
     [InlineData("writing_denied")]
+    [Trait("Speed", "Slow")]
     public async Task Retry_returns_the_first_result_and_a_key_serves_one_request_per_collection(string change)
     {
         await server.GetAsync("databases/create", $$"""{"dbName": "{{_database = change}}"}""");

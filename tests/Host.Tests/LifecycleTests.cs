@@ -80,6 +80,7 @@ public sealed class LifecycleTests : IDisposable
     [InlineData("start roles", "drain, close, release")]
     [InlineData("serve", "drain, close, release")]
     [InlineData("ready", "drain, close, release")]
+    [Trait("Speed", "Slow")]
     public async Task Failed_stage_is_undone_with_those_before_it(string step, string undone)
     {
         _ports.FailAt(step);

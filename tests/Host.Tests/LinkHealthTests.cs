@@ -70,6 +70,7 @@ public sealed class LinkHealthTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Server_without_its_bucket_is_not_ready_but_stays_live_and_recovers()
     {
         using var http = new HttpClient();

@@ -36,6 +36,7 @@ public sealed class LogStoreNodeTests
     /// A container that was killed starts again within a second, and the metadata takes its former life for another machine's process.
     /// </summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Store_that_was_killed_waits_for_the_session_of_its_former_life()
     {
         var folder = new TemporaryFolder();

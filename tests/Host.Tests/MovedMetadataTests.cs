@@ -10,6 +10,7 @@ using static MiniMilvus.Host.MetaType;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>How servers and the move itself find the metadata during and after a move.</summary>
+[Trait("Speed", "Slow")]
 public sealed class MovedMetadataTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -7,6 +7,7 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>D2: servers and commands on a restored, lost or cloned metadata folder.</summary>
+[Trait("Speed", "Slow")]
 public sealed class OldMetadataTests : IDisposable
 {
     private const string Query = """{"collectionName": "c", "filter": "id > 0", "outputFields": ["id"], "consistencyLevel": "Strong"}""";

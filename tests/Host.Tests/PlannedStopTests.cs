@@ -12,6 +12,7 @@ using static MiniMilvus.Host.Tests.Compatibility.SampleRequests;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Nodes stop and join while their successors are held back, and no call fails (Q9).</summary>
+[Trait("Speed", "Slow")]
 public sealed class PlannedStopTests : IAsyncLifetime
 {
     private readonly RestServer _entry = new();

@@ -14,6 +14,7 @@ public sealed class ReservedMemoryTests : IDisposable
     public void Dispose() => _folder.Delete();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Reserved_bytes_follow_rows_and_graphs_and_ignore_the_host_program()
     {
         var options = TestHost.In(_folder.Path);

@@ -57,6 +57,7 @@ public sealed class RestClientTests(RestServer server) : IClassFixture<RestServe
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Less_common_members_are_applied()
     {
         await server.GetAsync("collections/create", """

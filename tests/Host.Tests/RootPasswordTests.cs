@@ -9,6 +9,7 @@ namespace MiniMilvus.Host.Tests;
 /// <summary>Which password opens a server, how a lost one is replaced, and what a failed login leaves behind.</summary>
 [CollectionDefinition(nameof(RootPasswordTests), DisableParallelization = true)] // Meters are global to the process.
 [Collection(nameof(RootPasswordTests))]
+[Trait("Speed", "Slow")]
 public sealed class RootPasswordTests : IAsyncDisposable
 {
     private const string Configured = "the configured one", Chosen = "the chosen one";

@@ -11,6 +11,7 @@ public sealed class RowHistoryVerbTests(RestServer server) : IClassFixture<RestS
     private const string Default = "partition \"_default\"";
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Each_key_is_found_in_its_shard_under_a_new_name_and_an_alias()
     {
         await server.PostAsync("collections/create", "sharded", "'dimension': 2, 'params': {'shardsNum': 4}");

@@ -105,7 +105,7 @@ public sealed class SettingBoundsTests
 
     private static IEnumerable<(string Value, string Expected)> Bad(string key, PropertyInfo property)
     {
-        var type = property.PropertyType;
+        var type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
         if (type.IsEnum)
         {
             yield return ("astronaut", $"one of {string.Join(", ", Enum.GetNames(type))}");

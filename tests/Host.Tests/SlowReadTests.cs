@@ -23,6 +23,7 @@ public sealed class SlowReadTests
         "HybridSearch", 0, 2)]
     [InlineData("query", """ "filter": "t == 'a'" """, "Query", 2, 1)]
     [InlineData("get", """ "id": [1] """, "Query", 0, 0)]
+    [Trait("Speed", "Slow")]
     public Task Read_through_an_alias_reports_its_collection_and_rows(
         string route, string members, string operation, long filtered, long searched) => RunAsync(new(), async () =>
     {
@@ -45,6 +46,7 @@ public sealed class SlowReadTests
     });
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public Task Read_that_its_deadline_ends_is_reported_with_its_wait_for_the_log() => RunAsync(new(), async () =>
     {
         await _server.GetAsync("entities/get", """{"collectionName": "c", "id": [1]}"""); // Opens the shard.

@@ -104,6 +104,7 @@ public sealed class SnapshotServerTests(RestServer server) : IClassFixture<RestS
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Restore_needs_its_privilege_on_source_and_target_and_grants_no_access_to_the_rows()
     {
         await using var secured = await SecuredServer.StartAsync();

@@ -15,6 +15,7 @@ public sealed class StandbyWarmUpTests
     [InlineData(Roles.StreamingNode, WoodpeckerStorage.Quorum)]
     [InlineData(Roles.QueryNode, WoodpeckerStorage.Default)]
     [InlineData(Roles.DataNode, WoodpeckerStorage.Default)]
+    [Trait("Speed", "Slow")]
     public async Task Rehearsal_succeeds_and_leaves_the_data_folder_alone(Roles role, WoodpeckerStorage log)
     {
         var (folder, logger) = (new TemporaryFolder(), new Lines());

@@ -6,6 +6,7 @@ namespace MiniMilvus.Host.Tests;
 public sealed class StoredPostingsTests(RestServer server) : IClassFixture<RestServer>
 {
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Flushed_text_gets_index_files_and_is_forked_verified_and_backed_up()
     {
         await server.PostAsync("collections/create", "notes", TextRequests.Bm25Schema("'enable_match': true"));

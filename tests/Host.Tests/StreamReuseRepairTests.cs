@@ -11,6 +11,7 @@ public sealed class StreamReuseRepairTests
 {
     /// <summary>The race is too rare to wait for, so every request starts in the state that the race leaves behind.</summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Stream_with_a_stale_scheduling_mark_answers_only_after_the_repair()
     {
         var handled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -54,6 +54,7 @@ public sealed class TailTests(RestServer server) : IClassFixture<RestServer>, ID
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Process_exits_silently_with_code_0_when_its_pipe_is_closed_or_it_is_terminated()
     {
         Tools.RequireLinux();

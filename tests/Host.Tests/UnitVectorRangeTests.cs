@@ -23,6 +23,7 @@ public sealed class UnitVectorRangeTests : IAsyncDisposable
     [InlineData("IP", true)]
     [InlineData("COSINE", false)]
     [InlineData("L2", false)]
+    [Trait("Speed", "Slow")]
     public async Task Own_row_is_in_the_range_that_ends_at_an_exact_match_and_in_no_other(string metric, bool isCold)
     {
         var options = TestHost.In(_server.Folder);

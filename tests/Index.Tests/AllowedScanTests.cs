@@ -37,6 +37,7 @@ public sealed class AllowedScanTests
 
     /// <summary>More rows than the beam holds are as near as the last one: codes cannot choose among them.</summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Where_codes_do_not_tell_the_nearest_rows_whole_vectors_do()
     {
         float[] values = Data.Clustered(1, Rows, 64);

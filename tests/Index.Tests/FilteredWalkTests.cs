@@ -22,6 +22,7 @@ public sealed class FilteredWalkTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void A_walk_among_deleted_rows_gives_up_early_and_the_scan_finds_the_rest()
     {
         float[] values = Data.Uniform(1, Rows, Dimension);

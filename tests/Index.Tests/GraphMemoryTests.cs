@@ -45,6 +45,7 @@ public sealed class GraphMemoryTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task Searches_survive_the_growth_and_the_release_of_their_graph(bool isQuantized)
     {
         for (int round = 0; round < 5; round++)

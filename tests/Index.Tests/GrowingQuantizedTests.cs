@@ -110,6 +110,7 @@ public sealed class GrowingQuantizedTests
     }
 
     [Theory, MemberData(nameof(Kernels.All), MemberType = typeof(Kernels))]
+    [Trait("Speed", "Slow")]
     public void Filters_limits_and_copies_hold_while_the_graph_grows(InstructionSet kernels)
     {
         int rows = Kernels.RowsFor(kernels, Rows);
@@ -136,6 +137,7 @@ public sealed class GrowingQuantizedTests
     }
 
     [Theory, InlineData("clusters tighter than a step"), InlineData("not a number"), InlineData("a jump")]
+    [Trait("Speed", "Slow")]
     public void Graph_stops_at_rows_that_codes_do_not_serve(string kind)
     {
         float[] values = Data.Uniform(1, 4096, Dimension), centres = Data.Uniform(2, 8, Dimension);

@@ -135,6 +135,7 @@ public sealed class HnswGrowingTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void A_graph_that_grows_keeps_its_recall_under_filters_that_follow_the_vectors_and_under_those_that_do_not()
     {
         const int rows = 4096, dimension = 32, queries = 30;

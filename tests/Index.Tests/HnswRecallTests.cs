@@ -19,6 +19,7 @@ public sealed class HnswRecallTests
     [Theory]
     [InlineData(MetricType.L2, false, false), InlineData(MetricType.IP, false, false), InlineData(MetricType.Cosine, false, false)]
     [InlineData(MetricType.L2, true, false), InlineData(MetricType.IP, true, true), InlineData(MetricType.Cosine, true, true)]
+    [Trait("Speed", "Slow")]
     public void Ten_of_the_nearest_are_found_at_ef_64(MetricType metric, bool clustered, bool batches)
     {
         float[] values = clustered ? Data.Clustered(1, Rows, Dimension) : Data.Uniform(1, Rows, Dimension);
@@ -108,6 +109,7 @@ public sealed class HnswRecallTests
     }
 
     [Theory, InlineData(MetricType.L2), InlineData(MetricType.IP), InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public void Many_copies_of_one_vector_neither_hide_the_other_rows_nor_get_lost(MetricType metric)
     {
         const int dimension = 16, rows = 4000;

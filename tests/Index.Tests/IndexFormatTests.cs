@@ -25,6 +25,7 @@ public sealed class IndexFormatTests
     public static TheoryData<string> SparseTypes => [IndexKind.Auto, .. IndexKind.SparseTypes];
 
     [Theory, MemberData(nameof(DenseTypes))]
+    [Trait("Speed", "Slow")]
     public async Task Dense_index_finds_neighbors_and_uses_exactly_the_listed_options(string type)
     {
         using OpenedIndex opened = await BuildAndOpenAsync(s_dense, type);

@@ -14,6 +14,7 @@ public sealed class InvertedListsTests
     private readonly HnswScratchPool _pool = new();
 
     [Theory, InlineData(MetricType.L2), InlineData(MetricType.IP), InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public async Task A_few_lists_hold_the_nearest_and_more_lists_hold_more_of_them(MetricType metric)
     {
         float[] values = Data.Uniform(1, Rows, Dimension), queries = Data.Uniform(2, Queries, Dimension);
@@ -120,6 +121,7 @@ public sealed class InvertedListsTests
     }
 
     [Theory, InlineData(MetricType.L2, false), InlineData(MetricType.L2, true), InlineData(MetricType.Cosine, true)]
+    [Trait("Speed", "Slow")]
     public async Task Lists_are_as_good_far_from_the_origin_and_beside_many_copies_of_one_row(MetricType metric, bool copies)
     {
         // Places in one town, as degrees; or directions, and a tenth of the rows a placeholder.

@@ -11,6 +11,7 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Tests;
 
 /// <summary>Q19: a row is all zeros until it is verified, so a search that skips the verification gets other results.</summary>
+[Trait("Speed", "Slow")]
 public sealed class MappedVectorsTests
 {
     private const int Rows = 1000, Dimension = 64, K = 10;

@@ -70,6 +70,7 @@ public sealed class MergedLinksTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Links_to_deleted_rows_are_replaced()
     {
         float[] values = Data.Uniform(1, 4000, Dimension);
@@ -123,6 +124,7 @@ public sealed class MergedLinksTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task The_first_row_reaches_all_where_it_lies_far_from_the_largest_input()
     {
         float[] values = Data.Uniform(1, 900, Dimension);

@@ -32,6 +32,7 @@ public sealed class NarrowVectorTests
     [InlineData(DataType.Float16Vector, MetricType.Cosine)]
     [InlineData(DataType.BFloat16Vector, MetricType.IP)]
     [InlineData(DataType.Int8Vector, MetricType.L2)]
+    [Trait("Speed", "Slow")]
     public void Narrow_and_mixed_rows_give_the_results_of_floats(DataType type, MetricType metric)
     {
         float[] values = [.. Data.Uniform(1, Rows, Dimension).Select(v => (float)(int)(v * 127))];

@@ -5,6 +5,7 @@ using MiniMilvus.Index.Postings;
 
 namespace MiniMilvus.Index.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class PhraseSearchTests
 {
     private static readonly long[] s_slops = [0, 0, 0, 1, 2, 3, 7, 24, 25, 70, uint.MaxValue];

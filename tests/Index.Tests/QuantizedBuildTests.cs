@@ -48,6 +48,7 @@ public sealed class QuantizedBuildTests
     }
 
     [Theory, InlineData(128, 0.5), InlineData(768, 0.33)]
+    [Trait("Speed", "Slow")]
     public async Task Its_bytes_stay_within_a_share_of_those_of_a_graph_of_whole_vectors(int dimension, double shareMax)
     {
         ContiguousVectors source = Data.Flat(MetricType.L2, dimension, Data.Clustered(1, 1000, dimension));
@@ -119,6 +120,7 @@ public sealed class QuantizedBuildTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Damaged_bytes_are_refused_or_give_a_graph_that_is_safe_to_search()
     {
         ContiguousVectors source = Data.Flat(MetricType.L2, Dimension, WithTwins(Data.Clustered(1, 300, Dimension)));

@@ -65,6 +65,7 @@ public sealed class QuantizedGraphTests
 
     [Theory, InlineData(0.01, false), InlineData(0.1, false), InlineData(0.5, false), InlineData(0.01, true), InlineData(0.1, true),
         InlineData(0.5, true)]
+    [Trait("Speed", "Slow")]
     public async Task Recall_holds_under_filters_that_follow_the_vectors_and_under_those_that_do_not(double passRate, bool correlated)
     {
         const int dimension = 64;
@@ -86,6 +87,7 @@ public sealed class QuantizedGraphTests
     }
 
     [Theory, MemberData(nameof(Kernels.All), MemberType = typeof(Kernels))]
+    [Trait("Speed", "Slow")]
     public async Task Copies_of_one_vector_are_all_found_lowest_rows_first(InstructionSet kernels)
     {
         foreach (MetricType metric in new[] { MetricType.L2, MetricType.Cosine }) await FindCopiesAsync(kernels, metric);
@@ -115,6 +117,7 @@ public sealed class QuantizedGraphTests
     }
 
     [Theory, MemberData(nameof(Kernels.All), MemberType = typeof(Kernels))]
+    [Trait("Speed", "Slow")]
     public async Task Every_row_is_found_by_its_own_vector_and_a_wide_search_finds_all(InstructionSet kernels)
     {
         const int dimension = 64;

@@ -8,6 +8,7 @@ namespace MiniMilvus.Index.Tests;
 public sealed class QuantizedWalkTests
 {
     [Theory, InlineData(MetricType.L2), InlineData(MetricType.IP), InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public void Sign_bits_spare_most_int8_distances(MetricType metric)
     {
         var embeddings = new Embeddings(384);

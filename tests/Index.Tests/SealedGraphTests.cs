@@ -24,6 +24,7 @@ public sealed class SealedGraphTests
     [Theory]
     [InlineData(MetricType.L2, 64), InlineData(MetricType.IP, 64), InlineData(MetricType.Cosine, 64)]
     [InlineData(MetricType.L2, 37), InlineData(MetricType.Cosine, 24)]
+    [Trait("Speed", "Slow")]
     public void Ten_of_the_nearest_are_found_with_the_distances_of_a_scan(MetricType metric, int dimension)
     {
         ContiguousVectors source = Data.Flat(metric, dimension, Data.Clustered(1, Rows, dimension));
@@ -93,6 +94,7 @@ public sealed class SealedGraphTests
     }
 
     [Theory, InlineData(MetricType.L2), InlineData(MetricType.IP), InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public void Copies_of_one_vector_are_all_found_lowest_rows_first(MetricType metric)
     {
         const int dimension = 16;
@@ -124,6 +126,7 @@ public sealed class SealedGraphTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void A_row_limit_hides_later_rows()
     {
         SealedGraph graph = Seal(Data.Flat(MetricType.L2, 16, Data.Uniform(1, Rows, 16)));

@@ -7,6 +7,7 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class SignScanTests
 {
     private const int Rows = (2 * SignBlock.Rows) + 77, K = 10, Queries = 20;

@@ -14,6 +14,7 @@ public sealed class TextPostingsTests
 
     [Theory]
     [InlineData(0), InlineData(1), InlineData(PostingBlock.RowsMax + 1_000)]
+    [Trait("Speed", "Slow")]
     public async Task Stored_postings_find_the_same_rows_as_a_scan(int rows)
     {
         var random = new Random(1);

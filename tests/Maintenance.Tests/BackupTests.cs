@@ -35,6 +35,7 @@ public sealed class BackupTests
     [InlineData(3, false)]
     [InlineData(4, true)]
     [InlineData(5, false)]
+    [Trait("Speed", "Slow")]
     public async Task Every_tick_of_a_random_history_is_backed_up_as_a_model_has_it(int seed, bool isLocal)
     {
         var random = new Random(seed);
@@ -350,6 +351,7 @@ public sealed class BackupTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Backup_that_is_overtaken_many_times_keeps_the_files_that_it_has_copied()
     {
         await using var world = await LoggedWorld.StartAsync();

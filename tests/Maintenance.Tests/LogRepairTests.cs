@@ -114,6 +114,7 @@ public sealed class LogRepairTests
     [InlineData(1, true)]
     [InlineData(2, true)]
     [InlineData(3, true)]
+    [Trait("Speed", "Slow")]
     public async Task A_transaction_in_two_files_is_given_up_whole_also_by_a_repair_that_was_killed_between_them(int part, bool isKilled)
     {
         await using var world = await LoggedWorld.StartAsync();

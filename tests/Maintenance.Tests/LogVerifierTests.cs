@@ -129,6 +129,7 @@ public sealed class LogVerifierTests
     [InlineData("extra", "expected only rows that the log has for segments 2000, 2001, 2005, found row 4, key 9 with tick 1004")]
     [InlineData("twice", "expected only rows that the log has for segments 2000, 2001, 2005, found row 4, key 5 with tick 1004")]
     [InlineData("value", "row 3, key 5, column 'vector': expected 0.625 in component 2 as in entry 0/3, found 7 in component 2")]
+    [Trait("Speed", "Slow")]
     public async Task What_compactions_made_is_compared_with_all_that_the_log_has_of_their_inputs(string kind, string? expected)
     {
         await using var world = await LoggedWorld.StartAsync();

@@ -23,6 +23,7 @@ public sealed class MetadataMoverTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task Move_killed_twice_at_any_step_leaves_at_most_one_usable_copy_and_can_be_repeated(bool isReturn) // (D2)
     {
         var (from, to) = isReturn ? (Etcd, Folder) : (Folder, Etcd);

@@ -20,6 +20,7 @@ public sealed class RetainedLogTests
 
     [Theory]
     [MemberData(nameof(Cases))]
+    [Trait("Speed", "Slow")]
     public async Task Damage_below_the_truncation_point_concerns_no_reader(bool isLocal, bool inHeader, bool isActive)
     {
         await using var world = await LoggedWorld.StartAsync(isLocal, compactsLog: false);

@@ -17,6 +17,7 @@ public sealed class TickOrderTests
     private static readonly FieldSchema s_text = new() { Id = new(101), Name = "text", Type = DataType.VarChar, IsNullable = true };
 
     [Theory, InlineData(1000, 1000), InlineData(20_000, 10)]
+    [Trait("Speed", "Slow")]
     public async Task Interleaved_partitions_of_16_MB_are_read_at_most_2_MiB_at_a_time(int firstLength, int laterLength) =>
         Assert.InRange(await ReadAsync(row => row < 100 ? firstLength : laterLength, hasBlocks: true), 1, 2 << 20);
 

@@ -4,6 +4,7 @@ namespace MiniMilvus.Maintenance.Tests;
 public sealed class TwiceDamagedLogTests
 {
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Segments_and_deletes_that_were_as_the_log_said_do_not_differ_from_what_is_left_of_it()
     {
         await using var world = await LoggedWorld.StartAsync();

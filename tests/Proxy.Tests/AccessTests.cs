@@ -29,6 +29,7 @@ public sealed class AccessTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task A_password_is_kept_as_a_salted_hash_and_only_the_right_one_logs_in()
     {
         var kept = _world.Catalog.Current.Access!.Users[Ann].PasswordHash;
@@ -53,6 +54,7 @@ public sealed class AccessTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Wrong_passwords_take_a_second_each_one_after_the_other_and_hold_up_nobody_who_is_known()
     {
         Assert.Equal(Ann, await LoginAsync("ann:ann reads"));
@@ -72,6 +74,7 @@ public sealed class AccessTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Callers_with_an_old_password_hold_up_nobody_from_the_same_address()
     {
         var first = LoginAsync("ann:before").AsTask();
@@ -210,6 +213,7 @@ public sealed class AccessTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Only_an_administrator_backs_up_or_restores_the_password_of_root()
     {
         Ok(await _world.Service.CreateCredential(new() { Username = "bob", Password = Base64("bob copies") }, _world.Call()));

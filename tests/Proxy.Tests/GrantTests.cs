@@ -300,6 +300,7 @@ public sealed class GrantTests : IAsyncLifetime
     [InlineData("john.doe", 0)]
     [InlineData("john:doe", 1100)]
     [InlineData("-user", 1100)]
+    [Trait("Speed", "Slow")]
     public async Task User_name_may_contain_hyphens_and_dots(string name, int code) => Assert.Equal(code, (await _world.Service
         .CreateCredential(new() { Username = name, Password = Convert.ToBase64String("password"u8) }, _world.Call())).Code);
 

@@ -16,6 +16,7 @@ public sealed class OffsetPageTests
     [InlineData("ef", 7)]
     [InlineData("boost", 7)]
     [InlineData("decay", 7)]
+    [Trait("Speed", "Slow")]
     public async Task Pages_return_every_row_once(string kind, int limit)
     {
         await using var world = await ApproximateAsync();

@@ -5,6 +5,7 @@ namespace MiniMilvus.Proxy.Tests;
 public sealed class PasswordCheckTests
 {
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Cached_password_skips_the_queue_only_for_a_sender_that_has_logged_in()
     {
         var time = new ManualTime();

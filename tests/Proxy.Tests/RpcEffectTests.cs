@@ -84,6 +84,7 @@ public sealed class RpcEffectTests : IAsyncLifetime
     [Theory]
     [InlineData("Delete", "books")]
     [InlineData("DropCollection", "*")]
+    [Trait("Speed", "Slow")]
     public async Task Either_way_to_empty_a_collection_allows_altering_and_restoring_it(string privilege, string name)
     {
         await StoreAsync([Grant("CreateCollection", "default", "*"), Grant("Insert", "default", "*"), Grant(privilege, "default", name)]);
@@ -97,6 +98,7 @@ public sealed class RpcEffectTests : IAsyncLifetime
     [InlineData("Delete")]
     [InlineData("DropCollection")]
     [InlineData("ManageOwnership")]
+    [Trait("Speed", "Slow")]
     public async Task Collection_cannot_be_moved_to_where_the_user_could_empty_it(string privilege)
     {
         var move = new RenameCollectionRequest { OldName = "books", NewName = "books", NewDBName = "other" };

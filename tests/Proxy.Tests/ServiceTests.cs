@@ -87,6 +87,7 @@ public sealed class ServiceTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task No_rpc_that_is_left_out_looks_like_success()
     {
         await using var world = new Harness();
@@ -143,6 +144,7 @@ public sealed class ServiceTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task The_quick_start_works_over_a_real_connection()
     {
         await using var world = new Harness();

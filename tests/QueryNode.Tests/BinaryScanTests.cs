@@ -18,6 +18,7 @@ public sealed class BinaryScanTests
     [InlineData(MetricType.Hamming, 16, 60)]
     [InlineData(MetricType.Jaccard, 3, 10)]
     [InlineData(MetricType.Jaccard, 100, 95)]
+    [Trait("Speed", "Slow")]
     public async Task Hits_are_those_of_scoring_each_row(MetricType metric, int bytes, int percentNull)
     {
         var random = new Random(1);

@@ -68,6 +68,7 @@ public sealed class ByteVectorMemoryTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task Searches_race_with_a_handoff_and_a_drop_and_their_results_outlive_the_segment(bool isFlushed)
     {
         for (var round = 0; round < (Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 200 : 2); round++)

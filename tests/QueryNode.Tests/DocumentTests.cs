@@ -17,6 +17,7 @@ public sealed class DocumentTests
     [InlineData("version > 0", true)]
     [InlineData("version + id > id", false)]
     [InlineData("version + id > id", true)]
+    [Trait("Speed", "Slow")]
     public async Task Filter_that_excludes_the_neighborhood_of_the_query_keeps_the_recall(string filter, bool isSealed)
     {
         // The version is 1 in one half of the space, and a condition on two fields has no index.

@@ -30,6 +30,7 @@ public sealed class FreshRowMemoryTests(ITestOutputHelper output)
     [Theory]
     [InlineData(MetricType.L2)]
     [InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public void Fresh_row_uses_at_most_1_3_times_its_column_bytes(MetricType metric)
     {
         // Several times: what earlier tests have left behind may go in the middle of one.

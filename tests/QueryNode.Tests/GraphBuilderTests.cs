@@ -25,6 +25,7 @@ public sealed class GraphBuilderTests
         new() { Id = 1, Name = "v", Field = World.Vector, IndexType = "HNSW", Metric = MetricType.L2 };
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Large_graph_backlog_is_built_by_several_threads()
     {
         var (_, pool, segment, stop, building) = Start(workers: 3, rows: 900);
@@ -94,6 +95,7 @@ public sealed class GraphBuilderTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Rows_inserted_during_a_graph_step_are_linked_without_another_insert()
     {
         var (builder, pool, segment, stop, building) = Start(workers: 2, rows: 64);
@@ -127,6 +129,7 @@ public sealed class GraphBuilderTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Indexing_runs_at_search_priority_until_it_has_had_as_much_time_as_the_scans()
     {
         var (starved, segment, stop) = (new HeldPool(), NewSegment(900), new CancellationTokenSource());

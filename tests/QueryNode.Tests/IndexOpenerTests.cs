@@ -28,6 +28,7 @@ public sealed class IndexOpenerTests : IDisposable
     public void Dispose() => _folder.Delete();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task No_flipped_bit_or_overwritten_block_changes_an_answer()
     {
         RequirePopulate();

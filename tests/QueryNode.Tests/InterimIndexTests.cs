@@ -20,6 +20,7 @@ public sealed class InterimIndexTests
     private static readonly long[] s_keys = [.. Enumerable.Range(0, Rows).Select(i => (long)i)];
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Flushed_segment_is_searched_by_its_growing_graphs_until_its_index_is_loaded()
     {
         await using var world = await FilledAsync(s_options);
@@ -174,6 +175,7 @@ public sealed class InterimIndexTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Compacted_segment_without_an_index_does_not_replace_inputs_with_graphs()
     {
         await using var world = await FilledAsync(s_options);
@@ -221,6 +223,7 @@ public sealed class InterimIndexTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Growing_rows_lose_their_graph_with_the_index_that_it_served()
     {
         await using var world = await FilledAsync(s_options);

@@ -127,6 +127,7 @@ public sealed class LoadTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Reads_during_handoffs_and_deletes_return_every_row_once()
     {
         await using var world = await World.ReadyAsync();

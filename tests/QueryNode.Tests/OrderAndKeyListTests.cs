@@ -19,6 +19,7 @@ namespace MiniMilvus.QueryNode.Tests;
 /// Orders and lists of keys against LINQ, over two sealed segments and a growing one in which keys repeat. The field "n" numbers the rows
 /// in log order. The first segment is older than all nullable fields.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class OrderAndKeyListTests
 {
     private const int SegmentRows = 2000, Rows = 3 * SegmentRows;

@@ -22,6 +22,7 @@ public sealed class PhraseAnalyzerTests
     [InlineData("{'tokenizer':'jieba','filter':['lowercase']}")]
     [InlineData("{'tokenizer':'icu','filter':['lowercase','asciifolding'],'stop_words':['the']}")]
     [InlineData("{'filter':[{'type':'decompounder','word_list':['fuß','ball','bon','人','民']}]}")]
+    [Trait("Speed", "Slow")]
     public async Task Index_finds_the_rows_of_a_scan(string parameters)
     {
         var field = new FieldSchema { Id = default, Name = "text", Type = DataType.VarChar, AnalyzerVersion = AnalyzerVersions.Current };

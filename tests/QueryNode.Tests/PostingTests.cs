@@ -49,6 +49,7 @@ public sealed class PostingTests
 
     [Theory]
     [InlineData(1), InlineData(2), InlineData(3)]
+    [Trait("Speed", "Slow")]
     public void A_search_by_inverted_indexes_finds_what_a_scan_finds(int seed)
     {
         var random = new Random(seed);
@@ -93,6 +94,7 @@ public sealed class PostingTests
 
     [Theory]
     [InlineData(1), InlineData(2), InlineData(3)]
+    [Trait("Speed", "Slow")]
     public void A_filter_by_inverted_indexes_passes_what_reading_the_texts_passes(int seed)
     {
         var random = new Random(seed);

@@ -41,6 +41,7 @@ public sealed class QueryPageTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task Any_combination_of_bounds_equals_a_scan(bool isText)
     {
         var keys = RandomKeys(isText);

@@ -66,6 +66,7 @@ public sealed class SavedGraphTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Store_that_takes_no_graph_costs_nothing_else()
     {
         await using var world = await SavedAsync(isStoreAway: true);

@@ -56,6 +56,7 @@ public sealed class SearchTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Filtered_search_finds_the_nearest_matching_rows()
     {
         string[] filters =

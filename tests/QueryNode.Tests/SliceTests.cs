@@ -15,6 +15,7 @@ public sealed class SliceTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(16)]
+    [Trait("Speed", "Slow")]
     public async Task Parallel_search_finds_the_same_rows_as_one_thread(int threads)
     {
         // No graph: the answer is exact, and the model is a sorted list.

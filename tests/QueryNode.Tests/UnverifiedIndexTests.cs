@@ -12,6 +12,7 @@ public sealed class UnverifiedIndexTests
     public static TheoryData<string> Kinds => SampleIndex.Kinds;
 
     [Theory, MemberData(nameof(Kinds))]
+    [Trait("Speed", "Slow")]
     public async Task Search_verifies_every_block_that_it_reads_and_leaves_others_unread(string kind)
     {
         var sample = await SampleIndex.OfAsync(kind);

@@ -7,9 +7,11 @@ namespace MiniMilvus.Simulation;
 public sealed class SeedTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Speed", "Slow")]
     public void World_without_faults_completes_its_work() => WorldProcess.Run(output, "calm", "1", "1");
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Servers_on_a_folder_and_on_a_bucket_survive_their_faults() => WorldProcess.Run(output, "range", "21", "2");
 
     /// <summary>Every deployment, and more of the cheaper ones.</summary>

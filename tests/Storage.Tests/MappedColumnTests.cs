@@ -25,6 +25,7 @@ public sealed class MappedColumnTests : IDisposable
     public void Dispose() => _folder.Delete();
 
     [Theory, InlineData("floats"), InlineData("narrow"), InlineData("text"), InlineData("nulls")]
+    [Trait("Speed", "Slow")]
     public async Task No_flipped_bit_changes_a_row(string kind)
     {
         var expected = ColumnFile.Encode(await WriteAsync(kind));

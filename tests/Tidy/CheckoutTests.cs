@@ -18,6 +18,7 @@ public sealed class CheckoutTests : IDisposable
     [InlineData("src/Core", true, false)]
     [InlineData("samples/Rag", false, false)]
     [InlineData("tests/Tidy", false, true)]
+    [Trait("Speed", "Slow")]
     public async Task Analyzer_rules_ignore_the_folders_above_the_clone(string project, bool bansSymbols, bool isTest)
     {
         var clone = _folder.CreateSubdirectory("src/tests/o'brien's benchmarks");

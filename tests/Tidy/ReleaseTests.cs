@@ -26,6 +26,7 @@ public sealed class ReleaseTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Package_versions_rise_with_each_commit_after_a_tagged_release()
     {
         Tools.Require("git");

@@ -9,6 +9,7 @@ public sealed class CallerContextTests
 {
     /// <summary>A UI thread that waits for a call cannot run what is posted to it. This context only records such work.</summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public void No_call_resumes_on_the_synchronization_context_of_its_caller()
     {
         var (context, original) = (new RecordingContext(), SynchronizationContext.Current);

@@ -20,6 +20,7 @@ public sealed class FilterTests(Database db)
     private readonly Random _random = new(44);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Generated_filters_select_the_same_records_as_LINQ()
     {
         List<Item> all = [.. Enumerable.Range(0, 120).Select(NewItem)];

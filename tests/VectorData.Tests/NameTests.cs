@@ -17,6 +17,7 @@ public sealed class NameTests(Database db)
     [InlineData("_enc__20", "_enc__20")]
     [InlineData("_enc_notes", "_enc_notes")]
     [InlineData("_enc_a_2db_u002D", "_enc_a_2db_u002D")]
+    [Trait("Speed", "Slow")]
     public async Task Collection_is_found_and_listed_under_the_name_that_the_program_uses(string name, string stored)
     {
         var notes = db.Store.GetCollection<long, Note>(name);

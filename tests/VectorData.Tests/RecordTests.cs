@@ -69,6 +69,7 @@ public sealed class RecordTests(Database db)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Reads_and_deletes_go_beyond_the_result_window_of_the_server()
     {
         List<Note> all = [.. Enumerable.Range(0, 17_000).Select(id => Note.At(id, year: id * 7919 % 1000))];
@@ -95,6 +96,7 @@ public sealed class RecordTests(Database db)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task OrderBy_continues_beyond_the_result_window_after_nulls_booleans_and_floats(bool ascending)
     {
         // The first page ends among the nulls of one field, and among the values of the others.

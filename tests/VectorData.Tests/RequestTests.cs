@@ -119,6 +119,7 @@ public sealed class RequestTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task User_who_may_not_alter_the_collection_can_upsert(bool isDeniedByDatabase)
     {
         var description = Wire.DescribeCollectionResponse.Parser.ParseJson("""

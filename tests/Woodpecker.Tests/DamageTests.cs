@@ -16,6 +16,7 @@ public sealed class DamageTests
     private static readonly CancellationToken Never = CancellationToken.None;
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Flipped_bit_in_an_unfinished_segment_is_reported_or_in_the_unconfirmed_tail()
     {
         const int entries = 6;
@@ -236,6 +237,7 @@ public sealed class DamageTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Random_bytes_never_decode_as_entries()
     {
         for (var seed = 0; seed < 300; seed++)

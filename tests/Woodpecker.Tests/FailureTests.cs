@@ -66,6 +66,7 @@ public sealed class FailureTests
     /// lose the blocks, and the log is Corrupted for ever.
     /// </summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Log_reopens_after_a_power_cut_at_any_flush_of_a_recovery()
     {
         var cuts = 0;

@@ -10,6 +10,7 @@ public sealed partial class FlushRateTests
     private const int Budget = 20;
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Single_writer_of_a_new_log_never_waits_and_its_segments_stay_short() => Pump.Run(async () =>
     {
         const int Count = 20_000;
@@ -76,6 +77,7 @@ public sealed partial class FlushRateTests
     });
 
     [Theory, InlineData(true), InlineData(false)]
+    [Trait("Speed", "Slow")]
     public void Restarts_neither_refill_nor_empty_the_budget(bool stopsCleanly) => Pump.Run(async () =>
     {
         var world = await OpenWithBudgetAsync(5000);

@@ -76,6 +76,7 @@ public sealed class InspectionTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task Flipped_bit_below_confirmed_is_named_and_later_blocks_are_still_read(bool metadata)
     {
         for (var at = SegmentHeader.Bytes; at < SegmentHeader.Bytes + (5 * Block) + BlockHeader.Bytes; at += 7)
@@ -145,6 +146,7 @@ public sealed class InspectionTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Log_being_written_is_not_reported_as_damaged()
     {
         await using var test = new TestLog();

@@ -44,6 +44,7 @@ public sealed class ObjectInspectionTests : IAsyncDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task Flipped_bit_in_a_block_or_footer_is_named_and_later_blocks_are_still_read(bool metadata)
     {
         await TwoSegmentsAsync();

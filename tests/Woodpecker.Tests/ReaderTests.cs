@@ -8,6 +8,7 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Tests;
 
 /// <summary>What a reader in another process makes of a segment that is still written (W10, W16): "not yet", damage, or an entry.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ReaderTests
 {
     private const int BlockBytes = BlockHeader.Bytes + BlockHeader.EntryPrefixBytes + 100;

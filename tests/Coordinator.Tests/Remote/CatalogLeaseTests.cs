@@ -61,6 +61,7 @@ public sealed class CatalogLeaseTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Successor_waits_for_a_cut_off_proxy_whenever_the_failover_happens()
     {
         for (var seconds = 0; seconds < 8; seconds++)

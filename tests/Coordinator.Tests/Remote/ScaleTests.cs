@@ -27,6 +27,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
     private sealed record Counts(int Allocations, int OtherCalls, int WatchMessages, int WatchEvents, int StoreWatches, int StoreWrites);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Messages_per_second_with_100_nodes_and_1000_shards()
     {
         var counts = Simulate();

@@ -56,6 +56,7 @@ public sealed class FilterEncodingTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Too_many_levels_nodes_or_values_are_rejected()
     {
         AssertRejected([.. Enumerable.Repeat((byte)FilterTag.Not, 1_000_000), (byte)FilterTag.True], "levels");
@@ -76,6 +77,7 @@ public sealed class FilterEncodingTests
         FilterEncoder.Encode(new IsNullFilter(new FieldOperand(s_schema.PrimaryKey with { Id = new(id) }))), $"field id {id}");
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Damaged_bytes_are_rejected_as_invalid_or_are_another_filter()
     {
         for (var round = 0; round < 3000; round++)

@@ -240,6 +240,7 @@ public sealed class FilterParserTests
         FilterExpression.TryGetPrimaryKeys(FilterExpression.Parse(filter, Closed), Closed)?.ToArray();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Nesting_is_bounded_and_long_chains_are_not_nesting()
     {
         string[] nested =
@@ -274,6 +275,7 @@ public sealed class FilterParserTests
     [Theory]
     [InlineData("or", 300)]
     [InlineData("and", 30_000)]
+    [Trait("Speed", "Slow")]
     public void Nested_uses_of_one_operator_become_one_flat_node(string op, int count)
     {
         var parts = Enumerable.Range(0, count).Select(i => $"age != {i}").ToList();
@@ -310,6 +312,7 @@ public sealed class FilterParserTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void No_input_crashes_the_parser()
     {
         var random = new Random(17);

@@ -19,6 +19,7 @@ public sealed class RejectedOptionTests(RestServer server) : IClassFixture<RestS
     public static TheoryData<string> ParameterKinds => ScopesOf(CompatibilityTable.Parameters);
 
     [Theory, MemberData(nameof(Messages))]
+    [Trait("Speed", "Slow")]
     public async Task Rejected_field_fails_the_request(string message)
     {
         var requests = await new SampleRequests(NewName()).LoadedAsync(server);

@@ -35,6 +35,7 @@ public sealed class ReplacementTests(SubscriptionServer server) : IClassFixture<
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(3, true)]
+    [Trait("Speed", "Slow")]
     public async Task Concurrent_replacements_leave_one_version_even_if_their_filters_differ(int shards, bool isAutoId)
     {
         var rows = await new KeyedCollection(server, $"racing_{shards}_{isAutoId}") { Shards = shards, IsAutoId = isAutoId }.CreateAsync();
@@ -92,6 +93,7 @@ public sealed class ReplacementTests(SubscriptionServer server) : IClassFixture<
     [Theory]
     [InlineData("Upsert", "Delete")]
     [InlineData("Delete", "Upsert")]
+    [Trait("Speed", "Slow")]
     public async Task Replacement_needs_the_privileges_of_an_upsert_and_of_a_delete(string granted, string missing)
     {
         var secured = new SubscriptionServer { Configure = options => options with { Security = SecuredServer.Login } };

@@ -5,6 +5,7 @@ using static MiniMilvus.Host.Tests.Keys.KeyedCollection;
 namespace MiniMilvus.Host.Tests.Keys;
 
 /// <summary>S17 and S18. A restart makes the owner of the log forget which keys exist, so many tests run on both sides of one.</summary>
+[Trait("Speed", "Slow")]
 public sealed class UniqueKeyTests(SubscriptionServer server) : IClassFixture<SubscriptionServer>
 {
     [Theory]

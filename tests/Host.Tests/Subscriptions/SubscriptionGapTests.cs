@@ -77,6 +77,7 @@ public sealed class SubscriptionGapTests : IAsyncLifetime
     [InlineData("live", true)]
     [InlineData("a", false)]
     [InlineData("a", true)]
+    [Trait("Speed", "Slow")]
     public async Task Subscription_does_not_resume_through_a_moved_name_until_it_is_dropped(string name, bool isOldCollectionDropped)
     {
         using var reader = await _server.FollowAsync(name, "s");
@@ -138,6 +139,7 @@ public sealed class SubscriptionGapTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Stream_ends_where_a_longer_time_to_live_can_bring_rows_back()
     {
         using var open = await _server.FollowAsync("a");

@@ -8,6 +8,7 @@ using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 namespace MiniMilvus.Host.Tests.Subscriptions;
 
 /// <summary>Streams across imports and restored data folders.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SubscriptionHistoryTests : IAsyncDisposable, IStationSink
 {
     private static readonly object s_collection = new { collectionName = "c" };

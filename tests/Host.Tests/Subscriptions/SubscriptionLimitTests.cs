@@ -37,6 +37,7 @@ public sealed class SubscriptionLimitTests : IAsyncDisposable, IStationSink
     [Theory]
     [InlineData("copy", "subscription")]
     [InlineData("", "subscribers")]
+    [Trait("Speed", "Slow")]
     public async Task Live_view_shows_that_a_subscriber_holds_the_log(string name, string kind)
     {
         await StartAsync(options => options);
@@ -52,6 +53,7 @@ public sealed class SubscriptionLimitTests : IAsyncDisposable, IStationSink
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Named_subscription_holds_the_log_across_a_restart_and_is_too_old_beyond_the_limit() // (C2, C5)
     {
         await StartAsync(options => Truncating(options, 1 << 20));
@@ -140,6 +142,7 @@ public sealed class SubscriptionLimitTests : IAsyncDisposable, IStationSink
     [InlineData("upsert", "upsert 2=2, delete 1, truncate")]
     [InlineData("insert", "insert 2=2, delete 1, truncate")]
     [InlineData("duplicate", "insert 2=2, delete 1, delete 2, insert 2=2, truncate")]
+    [Trait("Speed", "Slow")]
     public async Task Delete_by_expression_spares_a_row_that_was_written_after_it_matched(string verb, string expected)
     {
         await StartAsync(options => options);
@@ -159,6 +162,7 @@ public sealed class SubscriptionLimitTests : IAsyncDisposable, IStationSink
     }
 
     [Theory, InlineData(true), InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task Subscription_that_stops_or_starts_within_a_delete_keeps_its_position(bool startsBefore) // (C5)
     {
         var truncationInterval = TimeSpan.FromHours(1);
@@ -253,6 +257,7 @@ public sealed class SubscriptionLimitTests : IAsyncDisposable, IStationSink
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task User_cannot_take_every_stream_or_name_and_lists_only_its_own()
     {
         const string ann = "ann:password", bob = "bob:password";

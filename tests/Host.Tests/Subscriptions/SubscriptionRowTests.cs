@@ -17,6 +17,7 @@ public sealed class SubscriptionRowTests : IAsyncDisposable
     [Theory]
     [InlineData(StorageType.Local)]
     [InlineData(StorageType.Remote)]
+    [Trait("Speed", "Slow")]
     public async Task Events_stay_within_the_limit_when_rows_grow_and_keys_repeat(StorageType storage)
     {
         const int bytesMax = 8000;

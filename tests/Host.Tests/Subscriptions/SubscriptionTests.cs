@@ -77,6 +77,7 @@ public sealed class SubscriptionTests(SubscriptionServer server) : IClassFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Every_token_resumes_exactly_after_its_event() // (C2, C3)
     {
         await server.CreateAsync("resumed");

@@ -87,6 +87,7 @@ public sealed class CollectionsVerbTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task User_sees_neither_hidden_collections_nor_figures_without_the_privilege_nor_subscriptions_of_others()
     {
         _server.Configure = options => options with { Security = SecuredServer.Login };

@@ -41,6 +41,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
     [InlineData("twice", """{"id": 0, "vector": [1, 1]}""", "a.jsonl', row 1 and in file")]
     [InlineData("named", """{"id": 7, "vector": [1, 1], "$partition": "_default"}""", "found 7 in")]
     [InlineData("partition", """{"id": -1, "vector": [1, 1], "$partition": "no name"}""", "no name")]
+    [Trait("Speed", "Slow")]
     public async Task Bad_row_at_the_end_of_the_last_file_writes_nothing(string name, string lastRow, string message)
     {
         await _commands.PostAsync("collections/create", name, """ "dimension": 2 """);
@@ -100,6 +101,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
     [Theory]
     [InlineData("Int64")]
     [InlineData("VarChar")]
+    [Trait("Speed", "Slow")]
     public async Task Repeat_after_an_interruption_stores_rows_with_generated_keys_once(string idType)
     {
         await _commands.PostAsync("collections/create", idType, $$"""
@@ -137,6 +139,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Supplying_generated_keys_needs_the_privilege_of_an_upsert_and_an_export_that_of_a_query()
     {
         var secured = new SubscriptionServer { Configure = options => options with { Security = SecuredServer.Login } };

@@ -43,6 +43,7 @@ public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) 
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Every_field_type_survives_both_formats_with_its_nulls()
     {
         var random = new Random(1);

@@ -31,6 +31,7 @@ public sealed class ColumnPredicateTests
     };
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void A_compiled_filter_agrees_with_a_row_by_row_interpreter()
     {
         var random = new Random(5);

@@ -49,6 +49,7 @@ public sealed class EqualitiesTests
         Assert.Equal(expected ?? filter, Equalities.Merge(FilterExpression.Parse(filter, s_schema)!).ToText());
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Merged_filter_and_its_negation_match_the_same_rows_with_and_without_an_index()
     {
         var random = new Random(1);

@@ -19,6 +19,7 @@ public sealed class FilterLimitTests // (Q11)
     private static readonly CancellationToken s_cancelled = new(canceled: true);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Relation_with_too_many_intersections_is_rejected_whether_the_shape_is_stored_or_in_the_filter()
     {
         string tangle = $"LINESTRING {Ring(1200, 2.9)}", diagonal = "LINESTRING (-2 -2, 2 2)";
@@ -40,6 +41,7 @@ public sealed class FilterLimitTests // (Q11)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Large_ordinary_polygons_are_within_the_limits()
     {
         string circle = $"POLYGON ({Ring(20_000, Math.Tau / 20_000)})";

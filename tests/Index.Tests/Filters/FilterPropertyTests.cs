@@ -13,6 +13,7 @@ public sealed class FilterPropertyTests
     private const int Rows = 60;
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Filter_and_its_negation_match_the_reference_and_partition_the_rows_without_nulls()
     {
         for (int seed = 0; seed < 600; seed++)

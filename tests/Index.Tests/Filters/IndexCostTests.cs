@@ -53,6 +53,7 @@ public sealed class IndexCostTests
     [InlineData(Rows, 50)]
     [InlineData(40, 1)]
     [InlineData(40, 50)]
+    [Trait("Speed", "Slow")]
     public void No_condition_does_more_work_with_an_index(int distinctValues, int rowStride)
     {
         var columns = Columns(distinctValues);

@@ -14,6 +14,7 @@ public sealed class LikeTests
     private static readonly string[] s_tokens = ["a", "a", "b", "é", "中", "\U0001F600", "%", "%", "%", "_", "_", "\\%", "\\_", "\\\\"];
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Pattern_matches_alike_in_fields_documents_arrays_and_their_indexes()
     {
         var random = new Random(1);

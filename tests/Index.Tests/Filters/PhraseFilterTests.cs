@@ -42,6 +42,7 @@ public sealed class PhraseFilterTests
     [InlineData("phrase_match(text, 'a b', 3)", 5000L, true)]
     [InlineData("phrase_match(text, 'a b c d a')", 10L, true)]
     [InlineData("phrase_match(text, 'a b', 3) or text_match(text, 'z')", 10L, true)]
+    [Trait("Speed", "Slow")]
     public async Task Phrase_selects_the_rows_of_a_scan_and_searches_all_rows_only_if_that_pays(string text, long? wanted, bool searches)
     {
         var random = new Random(1);

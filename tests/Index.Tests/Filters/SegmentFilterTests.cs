@@ -21,6 +21,7 @@ public sealed class SegmentFilterTests
     ];
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Random_filters_select_the_rows_of_a_scan()
     {
         var random = new Random(3);

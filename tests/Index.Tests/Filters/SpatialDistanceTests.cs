@@ -10,6 +10,7 @@ public sealed class SpatialDistanceTests
     private const double RadiusMeters = 6_371_000;
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Distance_to_a_shape_is_the_distance_to_its_nearest_point()
     {
         const int samples = 4000;

@@ -14,6 +14,7 @@ public sealed class ValueIndexTests
     private static readonly CollectionSchema s_schema = ColumnPredicateTests.Schema;
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void A_filter_passes_the_same_rows_with_indexes_by_value_as_without()
     {
         var random = new Random(7);

@@ -97,6 +97,7 @@ public sealed class CsvRowsTests
     [InlineData("[", "0,", 1_100_000, "0]", "at most 1048576 elements")]
     [InlineData("[", "(),", 1_100_000, "0]", "1048576 elements")]
     [InlineData("", "(", 100_000, "", "at most 64 levels")]
+    [Trait("Speed", "Slow")]
     public async Task Oversized_or_too_deep_cell_is_rejected(string start, string repeated, int times, string end, string message)
     {
         var text = $"c\n\"{start}{string.Concat(Enumerable.Repeat(repeated, times))}{end}\"";

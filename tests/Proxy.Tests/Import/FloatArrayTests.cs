@@ -36,6 +36,7 @@ public sealed class FloatArrayTests
 
     /// <summary>Parsing these as doubles and narrowing them rounds twice, which often gives the wrong float.</summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Numbers_beside_the_midpoint_of_two_floats_are_rounded_correctly()
     {
         var random = new Random(2);

@@ -17,6 +17,7 @@ public sealed class ParquetPropertyTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [Trait("Speed", "Slow")]
     public async Task Every_column_shape_reads_back_across_boundaries(int seed)
     {
         var random = new Random(seed);

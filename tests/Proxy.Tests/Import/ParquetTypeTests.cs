@@ -88,6 +88,7 @@ public sealed class ParquetTypeTests
     [InlineData("sparse_negative", "struct<indices: list<int32>, values: list<float>>", "Json={\"indices\":[-5],\"values\":[0.5]}")]
     [InlineData("structs", "list<struct<v: list<double>, page: int64>>", "ArrayOfStruct=[7,8]&[[1,2],[3,4]]",
         "Json=[{\"v\":[1,2],\"page\":7},{\"v\":[3,4],\"page\":8}]")]
+    [Trait("Speed", "Slow")]
     public Task Pyarrow_column_is_stored_exactly_or_rejected_by_name_and_type(string column, string type, params string[] accepted) =>
         CheckAsync(ImportReader.Fixture("types.parquet"), column, type, accepted);
 

@@ -51,6 +51,7 @@ public sealed class ColdIndexSearchTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Neighbors_that_share_a_key_still_give_k_hits()
     {
         await using var world = await FilledAsync(MetricType.L2, keyOf: row => row % 1000 == 0 ? row : -1);

@@ -22,6 +22,7 @@ public sealed class ColdReadTests
     [InlineData(Held.Nothing)]
     [InlineData(Held.SomeSegments)]
     [InlineData(Held.SomeFields)]
+    [Trait("Speed", "Slow")]
     public async Task Every_kind_of_read_equals_that_of_an_eager_node(Held held)
     {
         await using var world = await FilledAsync();

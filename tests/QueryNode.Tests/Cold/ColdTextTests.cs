@@ -15,6 +15,7 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.QueryNode.Tests.Cold;
 
 /// <summary>Two cold segments of synthetic text, in which keys repeat. The reference is a node that scans the columns.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ColdTextTests
 {
     private const int Rows = 1500;

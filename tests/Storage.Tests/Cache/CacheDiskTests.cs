@@ -155,6 +155,7 @@ public sealed class CacheDiskTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Random_faults_never_exceed_the_limit_or_change_an_answer_and_runs_are_deterministic()
     {
         for (var seed = 0; seed < 10; seed++)

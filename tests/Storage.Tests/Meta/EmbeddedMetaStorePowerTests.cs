@@ -6,6 +6,7 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Storage.Tests.Meta;
 
 /// <summary>A scripted workload is stopped at every step of its disk, and what is found afterwards must be what was promised.</summary>
+[Trait("Speed", "Slow")]
 public sealed class EmbeddedMetaStorePowerTests
 {
     private static readonly EmbeddedMetaStoreOptions Small = new() { JournalBytesMax = 1500 };

@@ -173,6 +173,7 @@ public sealed class LocalObjectStoreTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Objects_written_while_their_folder_is_emptied_are_there()
     {
         var folder = new TemporaryFolder();

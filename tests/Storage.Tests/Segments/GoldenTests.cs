@@ -191,6 +191,7 @@ public sealed class GoldenTests
     [Theory]
     [InlineData("manifest-2.json")]
     [InlineData("backup-1.json")]
+    [Trait("Speed", "Slow")]
     public async Task Every_flipped_bit_of_a_manifest_is_seen(string name)
     {
         var golden = await File.ReadAllBytesAsync(Path.Combine(Folder, name));

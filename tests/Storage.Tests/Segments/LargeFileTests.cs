@@ -33,6 +33,7 @@ public sealed class LargeFileTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task Flipped_bit_or_cut_anywhere_in_a_large_file_is_named(bool mapsViews)
     {
         var store = new MeteredStore(mapsViews);

@@ -37,6 +37,7 @@ public sealed class ObjectCheckTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task A_flipped_bit_a_cut_and_a_loss_of_each_kind_of_object_are_named()
     {
         foreach (var key in await WriteAsync())

@@ -124,6 +124,7 @@ public sealed class CompactionFaultTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Truncation_during_a_compaction_deposes_no_writer_and_leaves_no_objects()
     {
         for (var at = 1; ; at++)

@@ -136,6 +136,7 @@ public sealed class CompactionTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Flipped_bit_in_a_sealed_segment_is_reported_by_readers_and_inspection()
     {
         var writer = await _world.CreateAsync(_world.Start());

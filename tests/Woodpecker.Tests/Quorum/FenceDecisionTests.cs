@@ -8,6 +8,7 @@ public sealed class FenceDecisionTests
     private static readonly QuorumSize s_twoOfThree = new(3, 2);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Every_fence_state_of_up_to_five_replicas_keeps_all_acked_entries()
     {
         var states = 0;

@@ -211,6 +211,7 @@ public sealed partial class QuorumLogTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Degraded_segment_ends_when_enough_stores_are_up()
     {
         var writer = await OpenAsync(1);
@@ -337,6 +338,7 @@ public sealed partial class QuorumLogTests : IAsyncDisposable
     /// A machine that is off refuses no call: each truncated segment would wait for it, and all of them longer than a visit may take.
     /// </summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Garbage_collection_waits_once_for_a_store_that_does_not_answer()
     {
         const int Segments = 10;

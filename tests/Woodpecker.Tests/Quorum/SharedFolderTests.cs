@@ -33,6 +33,7 @@ public sealed class SharedFolderTests : IAsyncDisposable
 
     /// <summary>W3, W4, W7.</summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Writers_alternate_after_a_local_segment_without_conditional_puts_or_shared_keys()
     {
         var local = Folder.Start();

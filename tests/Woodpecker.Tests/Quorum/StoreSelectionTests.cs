@@ -26,6 +26,7 @@ public sealed class StoreSelectionTests
     }
 
     [Theory, InlineData(5), InlineData(7), InlineData(9)]
+    [Trait("Speed", "Slow")]
     public void Every_store_gets_an_equal_share_of_the_replicas(int count)
     {
         StoreCandidate[] stores = [.. Enumerable.Range(0, count).Select(i => new StoreCandidate($"logstore-{i}", "", true))];

@@ -15,6 +15,7 @@ public sealed class TakeoverExplorationTests
     private static readonly QuorumSize s_size = new(Stores, 2);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void No_interleaving_of_two_takeovers_loses_an_acked_entry()
     {
         var seen = new HashSet<State> { new(default, default, default, Silent, Silent, Silent, false) };

@@ -5,6 +5,7 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Storage.Tests.Meta;
 
 /// <summary>Three restarting servers and two readers share a journal, with lost replies, late requests and freezes (D5).</summary>
+[Trait("Speed", "Slow")]
 public sealed class OwnershipSeedTests
 {
     private static readonly int s_seeds = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 500 : 6;
