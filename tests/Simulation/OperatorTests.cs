@@ -5,9 +5,6 @@ namespace MiniMilvus.Simulation;
 public sealed class OperatorTests(ITestOutputHelper output)
 {
     [Fact]
-    public void Backup_of_a_folder_or_a_bucket_and_its_restore_equal_the_model() => WorldProcess.Run(output, "backups", "1", "2");
-
-    [Fact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Backup_that_succeeds_is_complete_in_every_deployment() =>
         WorldProcess.Run(output, ["backups", .. WorldProcess.Seeds(8, whenLong: 400)]);

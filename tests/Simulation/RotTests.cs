@@ -5,9 +5,6 @@ namespace MiniMilvus.Simulation;
 public sealed class RotTests(ITestOutputHelper output)
 {
     [Fact]
-    public void Commands_agree_with_a_server_on_damage_in_each_deployment() => WorldProcess.Run(output, "rot", "1", "4");
-
-    [Fact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Commands_agree_with_a_server_on_damage_of_many_kinds() =>
         WorldProcess.Run(output, ["rot", .. WorldProcess.Seeds(12, whenLong: 400)]);

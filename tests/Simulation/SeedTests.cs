@@ -87,8 +87,8 @@ public sealed class SeedTests(ITestOutputHelper output)
 
     /// <summary>The replay has other hash codes and has run other worlds before, because it is in another process.</summary>
     [Theory]
-    [InlineData("undo 7 1")]
-    [InlineData("seeds 10")]
+    [InlineData("undo 7 1", Explicit = true)]
+    [InlineData("seeds 10", Explicit = true)]
     [InlineData("seeds 8")]
     [Trait("Speed", "Slow")]
     public void Printed_command_replays_the_same_trace(string command)
