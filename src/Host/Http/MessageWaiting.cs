@@ -136,7 +136,9 @@ internal sealed class MessageWaiting(MessageRoom room)
         {
             var plainBytes = await MeasureCompressedAsync(context, single, bytes);
             RequireFits(plainBytes);
-            await call.ReserveMessageAsync(Math.Max(0, plainBytes - bytes), context.RequestAborted);
+
+            // The library decompresses into a buffer that doubles as it grows.
+            await call.ReserveMessageAsync(Math.Max(0, 2 * plainBytes - bytes), context.RequestAborted);
         }
     }
 
