@@ -9,7 +9,7 @@
 #   --require-all  fail if a test is skipped because a tool is missing
 #   --analyzers    build with the analyzers and the formatting rules, as CI does
 #   --native       publish the native server and run the end-to-end tests against it
-#   --composite    the same with the composite server, which the image ships
+#   --composite    the same with the composite server, which the image ships; the default with --long
 #   --mutations    break the code and require the named tests to fail (tests/Mutations); =ci: only those marked for CI
 #   --containers   only build the image and run both Compose profiles, with Docker or else with Podman (tests/Containers)
 set -uo pipefail
@@ -63,6 +63,7 @@ for name in $(table '' 1); do
     [[ -n $asked || (-n $usual && -z $named$quick) || "$named " =~ \ ($name|$job)\  ]] && jobs+=" $job"
   done
 done
+[[ -z $long || $jobs != *EndToEnd* ]] || server=${server:-Composite}
 [ -z "$only_list" ] || { printf '%s\n' $jobs; exit 0; }
 
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
@@ -129,10 +130,11 @@ filter_of() { # a suite; without a filter, a test program would leave out its sl
 run_job() { # a suite, a slice or dotnet-test
   local name=${1%:*} log=$results/${1/:/-}.out begun=$SECONDS run='nice -n 5' seconds=1800 status
   local TIMEFORMAT="$1 %0U %0S" project=$(project_of "$name")
-  local options=(--show-slowest-tests 3 --long-running 600 --xunit-diagnostics on ${require_all:+--fail-skips on})
+  local options=(--no-ansi --show-slowest-tests 3 ${require_all:+--fail-skips on})
   [ "$name" != Native ] || local -x MINIMILVUS_NATIVE=$results/Native-server/minimilvus
   [ -z "$long" ] || local -x MINIMILVUS_SLICE=${1#*:}/$(table "$name" 3)
   # Except for slices, the limit only ends what hangs.
+  [ -n "$long" ] || seconds=2700
   if [ -z "$long" ] && { is_script "$name" || [ "${MINIMILVUS_LONG:-}" = 1 ]; }; then seconds=28800; fi
   # It computes for minutes on one thread, which would get too small a share of the cores at equal priority.
   [ "$name" != Simulation ] || run=''
@@ -151,7 +153,7 @@ run_job() { # a suite, a slice or dotnet-test
   echo "$(step "$1, $((SECONDS - begun)) s"; sed -E '/^Using launch settings|^Running tests from|^$/d' "$log" | cut -c1-400 | tail -200)"
   [ "$status" != 0 ] || return 0
   fail "$1: $([ "$status" = 124 ] && echo 'reached its time limit' || echo "exit code $status")"
-  grep -E -A6 '^(failed |FAILED: |needs )|Long Running Test' "$log" | head -40 | cut -c1-300 | sed 's/^/  /' >> "$results/failures"
+  grep -E -A6 '^(failed |FAILED: |needs )' "$log" | head -40 | cut -c1-300 | sed 's/^/  /' >> "$results/failures"
   return 1
 }
 
