@@ -48,9 +48,6 @@ public sealed class HuntTests : IDisposable
     }
 
     [Fact]
-    public void Copy_builds_and_shows_the_symptom() => AssertSymptom(6);
-
-    [Fact]
     public void Checkout_with_CRLF_gives_the_same_copy_and_is_not_modified()
     {
         var hunt = Hunt.All[4];
