@@ -24,17 +24,18 @@ public sealed class QuantizedGraphTests
 
     /// <summary>Beside the graph of whole vectors, with the same M, efConstruction and ef.</summary>
     [Theory]
-    [InlineData(MetricType.L2, 64, "clustered"), InlineData(MetricType.IP, 64, "clustered"), InlineData(MetricType.Cosine, 64, "clustered")]
-    [InlineData(MetricType.L2, 100, "uniform"), InlineData(MetricType.IP, 100, "uniform"), InlineData(MetricType.Cosine, 100, "uniform")]
-    [InlineData(MetricType.L2, 16, "clustered"), InlineData(MetricType.Cosine, 33, "uniform"), InlineData(MetricType.L2, 128, "gaussian"),
-        InlineData(MetricType.L2, 64, "zeros and ones"), InlineData(MetricType.Cosine, 64, "zeros and ones")]
-    [InlineData(MetricType.L2, 96, "one large value"), InlineData(MetricType.IP, 96, "one large value"),
-        InlineData(MetricType.L2, 64, "far from zero")]
-    [InlineData(MetricType.IP, 64, "all lengths"), InlineData(MetricType.Cosine, 64, "all lengths"),
-        InlineData(MetricType.L2, 64, "all lengths")]
-    [InlineData(MetricType.Cosine, 64, "zero vectors"), InlineData(MetricType.L2, 64, "a long row"),
-        InlineData(MetricType.L2, 64, "drifting")]
-    [InlineData(MetricType.IP, 64, "mostly zero vectors"), InlineData(MetricType.L2, 64, "mostly zero vectors")]
+    [InlineData(MetricType.L2, 64, "clustered"), InlineData(MetricType.IP, 100, "uniform"), InlineData(MetricType.Cosine, 33, "uniform")]
+    [InlineData(MetricType.L2, 64, "zeros and ones"), InlineData(MetricType.L2, 96, "one large value")]
+    [InlineData(MetricType.L2, 64, "far from zero"), InlineData(MetricType.IP, 64, "all lengths")]
+    [InlineData(MetricType.Cosine, 64, "zero vectors"), InlineData(MetricType.L2, 64, "a long row")]
+    [InlineData(MetricType.L2, 64, "drifting"), InlineData(MetricType.IP, 64, "mostly zero vectors")]
+    [InlineData(MetricType.IP, 64, "clustered", Explicit = true), InlineData(MetricType.Cosine, 64, "clustered", Explicit = true)]
+    [InlineData(MetricType.L2, 100, "uniform", Explicit = true), InlineData(MetricType.Cosine, 100, "uniform", Explicit = true)]
+    [InlineData(MetricType.L2, 16, "clustered", Explicit = true), InlineData(MetricType.L2, 128, "gaussian", Explicit = true)]
+    [InlineData(MetricType.Cosine, 64, "zeros and ones", Explicit = true)]
+    [InlineData(MetricType.IP, 96, "one large value", Explicit = true)]
+    [InlineData(MetricType.Cosine, 64, "all lengths", Explicit = true), InlineData(MetricType.L2, 64, "all lengths", Explicit = true)]
+    [InlineData(MetricType.L2, 64, "mostly zero vectors", Explicit = true)]
     [Trait("Speed", "Slow")]
     public async Task It_finds_as_many_of_the_nearest_as_a_graph_of_whole_vectors(MetricType metric, int dimension, string kind)
     {

@@ -18,11 +18,13 @@ public sealed partial class NodeSuiteTests
         ["answers.mjs"] = ["GetReplicateConfiguration is UNIMPLEMENTED"],
     };
 
-    /// <summary>In five processes those whose answers several roles make, compaction only there; with MINIMILVUS_LONG=1 all.</summary>
+    private static readonly string[] s_acrossRoles = ["answers.mjs", "compaction.mjs"];
+
+    /// <summary>Each suite runs once, in five processes if several roles make its answers. Long runs use both topologies.</summary>
     public static TheoryData<Topology, string[]> Suites => new()
     {
-        { Topology.OneProcess, [.. AskedFor.Keys.Where(suite => Tools.IsLong || suite != "compaction.mjs")] },
-        { Topology.FiveProcesses, Tools.IsLong ? [.. AskedFor.Keys] : ["answers.mjs", "compaction.mjs"] },
+        { Topology.OneProcess, [.. AskedFor.Keys.Except(Tools.IsLong ? [] : s_acrossRoles)] },
+        { Topology.FiveProcesses, Tools.IsLong ? [.. AskedFor.Keys] : s_acrossRoles },
     };
 
     /// <summary>One after the other on one deployment: each drops what it has made.</summary>

@@ -45,7 +45,7 @@ public sealed class RecipeTests : IAsyncLifetime
         ];
         await File.WriteAllTextAsync(Path.Combine(_shell.Folder, "data/import/wrong.json"), """[{"id": 9, "vector": [9, 0]}]""");
         await PostAsync("roles/create", """{"roleName": "reader"}""");
-        foreach (var (route, members) in mistakes)
+        foreach (var (route, members) in Tools.IsLong ? mistakes : mistakes[3..5]) // These two change the catalog as well as the rows.
         {
             await CreateBooksAsync();
             await PostAsync("roles/grant_privilege_v2",

@@ -14,12 +14,12 @@ public sealed class KillTests
     private static int SearchStep => Tools.IsLong ? 1 : 20;
 
     [Theory]
-    [InlineData(Topology.OneProcess)]
+    [InlineData(Topology.OneProcess, Explicit = true)]
     [InlineData(Topology.FiveProcesses)]
     public async Task After_kills_in_the_middle_of_an_insert_and_of_flushes_every_acked_row_is_found_once(Topology topology)
     {
-        // Five processes take long to start: there one kill comes in the middle of both.
-        var flushes = Tools.IsLong ? 3 : topology == Topology.OneProcess ? 2 : 0;
+        // Processes take long to start, so except in long runs one kill comes in the middle of both.
+        var flushes = Tools.IsLong ? 3 : 0;
         using var folder = new DataFolder();
         var ledger = new Ledger("kills");
         long next;

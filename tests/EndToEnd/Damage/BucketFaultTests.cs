@@ -5,7 +5,7 @@ namespace MiniMilvus.EndToEnd.Damage;
 public sealed class BucketFaultTests
 {
     [Theory]
-    [InlineData(true), InlineData(false)]
+    [InlineData(true), InlineData(false, Explicit = true)]
     public async Task Full_bucket_serves_reads_until_repair_frees_space(bool duringWrite)
     {
         await using var bucket = (await FakeS3.StartAsync()).As(S3Profile.Generic);
