@@ -15,7 +15,6 @@ public sealed class SlowReadTests
     private const string Rows = """{"collectionName": "c", "data": [{"id": 1, "vector": [1, 0], "t": "a"}, {"id": 2, "vector": [0, 1]}]}""";
 
     private readonly FinishedReads _reads = new();
-    private readonly RestServer _server = new();
 
     [Theory]
     [InlineData("search", """ "data": [[1, 0]], "filter": "t == 'a'" """, "Search", 2, 1)]
@@ -25,10 +24,10 @@ public sealed class SlowReadTests
     [InlineData("get", """ "id": [1] """, "Query", 0, 0)]
     [Trait("Speed", "Slow")]
     public Task Read_through_an_alias_reports_its_collection_and_rows(
-        string route, string members, string operation, long filtered, long searched) => RunAsync(new(), async () =>
+        string route, string members, string operation, long filtered, long searched) => RunAsync(new(), async server =>
     {
-        await _server.GetAsync("aliases/create", """{"collectionName": "c", "aliasName": "a"}""");
-        await _server.GetAsync($"entities/{route}", $$"""{"collectionName": "a", {{members}}}""");
+        await server.GetAsync("aliases/create", """{"collectionName": "c", "aliasName": "a"}""");
+        await server.GetAsync($"entities/{route}", $$"""{"collectionName": "a", {{members}}}""");
         var read = await _reads.NextAsync();
         Assert.Equal((operation, "c", ReadOutcome.Completed), (read.Operation, read.Collection?.Name, read.Outcome));
         Assert.Equal((filtered, searched), (read.Times.FilteredRows, read.Times.SearchedRows));
@@ -37,24 +36,24 @@ public sealed class SlowReadTests
     });
 
     [Fact]
-    public Task Read_that_times_out_is_reported_as_such() => RunAsync(new() { ReadTimeout = TimeSpan.FromMilliseconds(300) }, async () =>
+    public Task Read_that_times_out_is_reported_as_such() => RunAsync(new() { ReadTimeout = TimeSpan.FromSeconds(0.3) }, async server =>
     {
         var query = new SampleRequests("c").Query();
         query.GuaranteeTimestamp = Timestamp.FromUnixMilliseconds(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() + 25_000).Value;
-        Assert.NotEqual(0, (await _server.Grpc.QueryAsync(query)).Status.Code);
+        Assert.NotEqual(0, (await server.Grpc.QueryAsync(query)).Status.Code);
         Assert.Equal(ReadOutcome.TimedOut, (await _reads.NextAsync()).Outcome);
     });
 
     [Fact]
     [Trait("Speed", "Slow")]
-    public Task Read_that_its_deadline_ends_is_reported_with_its_wait_for_the_log() => RunAsync(new(), async () =>
+    public Task Read_that_its_deadline_ends_is_reported_with_its_wait_for_the_log() => RunAsync(new(), async server =>
     {
-        await _server.GetAsync("entities/get", """{"collectionName": "c", "id": [1]}"""); // Opens the shard.
+        await server.GetAsync("entities/get", """{"collectionName": "c", "id": [1]}"""); // Opens the shard.
         await _reads.NextAsync();
         var query = new SampleRequests("c").Query();
         var now = TimeProvider.System.GetUtcNow();
         query.GuaranteeTimestamp = Timestamp.FromUnixMilliseconds(now.ToUnixTimeMilliseconds() + 25_000).Value;
-        await Assert.ThrowsAsync<RpcException>(() => _server.Grpc.QueryAsync(query, deadline: now.UtcDateTime.AddSeconds(3)).ResponseAsync);
+        await Assert.ThrowsAsync<RpcException>(() => server.Grpc.QueryAsync(query, deadline: now.UtcDateTime.AddSeconds(3)).ResponseAsync);
         var read = await _reads.NextAsync();
         Assert.Equal(ReadOutcome.Cancelled, read.Outcome);
         Assert.NotEqual(TimeSpan.Zero, read.Times.Log);
@@ -106,19 +105,13 @@ public sealed class SlowReadTests
 
     private static TimeSpan Ms(int milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
 
-    private async Task RunAsync(Proxy.ProxyOptions proxy, Func<Task> test)
+    private async Task RunAsync(Proxy.ProxyOptions proxy, Func<RestServer, Task> test)
     {
-        await _server.StartAsync(TestHost.In(_server.Folder) with { Proxy = proxy }, new() { Stations = _reads });
-        try
-        {
-            await _server.GetAsync("collections/create", """{"collectionName": "c", "dimension": 2}""");
-            await _server.GetAsync("entities/insert", Rows);
-            await test();
-        }
-        finally
-        {
-            await _server.DisposeAsync();
-        }
+        await using var server = new RestServer();
+        await server.StartAsync(TestHost.In(server.Folder) with { Proxy = proxy }, new() { Stations = _reads });
+        await server.GetAsync("collections/create", """{"collectionName": "c", "dimension": 2}""");
+        await server.GetAsync("entities/insert", Rows);
+        await test(server);
     }
 
     private sealed class Lines : List<string>, ILogger
