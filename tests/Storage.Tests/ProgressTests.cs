@@ -50,9 +50,16 @@ public sealed class ProgressTests
             await a.StopAsync();
             await (a = await a.CopyAsync()).StartAsync();
             await a.PutAsync("access");
+
+            // The deletions follow the reply, and a stop would interrupt them.
+            using var patience = new CancellationTokenSource(s_patience);
+            while ((await ProgressMark.ListAsync(_bucket, [], default)).Count > 1)
+            {
+                await Task.Delay(1, patience.Token);
+            }
         }
 
-        Assert.InRange((await ProgressMark.ListAsync(_bucket, [], default)).Count, 1, 15); // A stop may interrupt the deletions.
+        Assert.Single(await ProgressMark.ListAsync(_bucket, [], default));
         Assert.Equal(16, ProgressMark.In(await a.Meta.RangeAsync("", default)).Count);
     }
 
