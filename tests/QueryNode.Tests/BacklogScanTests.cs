@@ -133,7 +133,9 @@ public sealed class BacklogScanTests
         try
         {
             await world.Journal.WaitAsync(6001);
-            await world.SearchAsync(11, World.VectorOf(0));
+
+            // Of one row, because the passes of a backlog scan outlive its result, and one of them would take all of the next scans.
+            await world.SearchAsync(11, World.VectorOf(0), 1, "id == 0");
 
             // Each search runs one planning job, and then its scans.
             world.Pool.Gate = planning;
