@@ -72,6 +72,16 @@ public sealed class SmallServer : IAsyncLifetime
         return long.Parse(line.Groups[1].Value, CultureInfo.InvariantCulture);
     }
 
+    public async Task AssertReleasedAsync()
+    {
+        await BackgroundProcess.WaitAsync([], async () =>
+        {
+            var bytes = await ClientBytesAsync();
+            return (bytes == 0 ? 0 : 1, $"expected no memory to be reserved for clients, found {bytes} bytes");
+        });
+        AssertMemorySufficed();
+    }
+
     public void AssertMemorySufficed()
     {
         Assert.False(Process.HasExited, Process.Log());

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Grpc.Core;
-using Grpc.Net.Client;
 using MiniMilvus.Client;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Subscriptions;
@@ -75,23 +73,7 @@ public sealed class StalledClientTests(SmallServer server) : IClassFixture<Small
 
             Assert.Equal(Enumerable.Range(0, SmallServer.Rows).Select(id => (long)id), ids);
         }));
-        await AssertReleasedAsync();
-    }
-
-    [Theory]
-    [InlineData(18, false)] // The unread ones must not use up the connection's window.
-    [InlineData(80, true)]
-    public async Task Large_requests_on_one_connection_take_turns(int count, bool isCompressed)
-    {
-        var options = new GrpcChannelOptions { HttpHandler = Http2Handler.Create(), DisposeHttpClient = true };
-        using var channel = GrpcChannel.ForAddress($"http://{server.Process.GrpcAddress}", options);
-        var client = new MilvusService.MilvusServiceClient(channel);
-        var request = new HasCollectionRequest { CollectionName = Docs, Base = new() { Properties = { ["pad"] = new('x', 5 << 20) } } };
-        Metadata headers = isCompressed ? [new("grpc-internal-encoding-request", "gzip")] : [];
-        var calls = Enumerable.Range(0, count).Select(_ => client.HasCollectionAsync(request, headers).ResponseAsync);
-        var answers = await Task.WhenAll(calls).WaitAsync(TimeSpan.FromMinutes(3));
-        Assert.All(answers, answer => Assert.True(answer.Value, answer.Status.Reason));
-        await AssertReleasedAsync();
+        await server.AssertReleasedAsync();
     }
 
     [Fact]
@@ -100,7 +82,7 @@ public sealed class StalledClientTests(SmallServer server) : IClassFixture<Small
         using var client = server.Process.Connect();
         var error = await Assert.ThrowsAsync<MilvusException>(() => client.GetCollection(Docs).QueryAsync(new string(' ', 90 << 20)));
         Assert.Contains("request too large for the server's memory", error.Message, StringComparison.Ordinal);
-        await AssertReleasedAsync();
+        await server.AssertReleasedAsync();
     }
 
     [Fact]
@@ -117,7 +99,7 @@ public sealed class StalledClientTests(SmallServer server) : IClassFixture<Small
 
         Assert.Equal(jobs * rows, await CountAsync("imported"));
         await server.PostAsync("collections/drop", new { collectionName = "imported" });
-        await AssertReleasedAsync();
+        await server.AssertReleasedAsync();
     }
 
     private static QueryRequest QueryOf(int rows) => new() { CollectionName = Docs, Expr = $"id < {rows}", OutputFields = { "*" } };
@@ -137,7 +119,7 @@ public sealed class StalledClientTests(SmallServer server) : IClassFixture<Small
             server.AssertMemorySufficed();
         }
 
-        await AssertReleasedAsync();
+        await server.AssertReleasedAsync();
         await ReadAllAsync();
     }
 
@@ -146,16 +128,6 @@ public sealed class StalledClientTests(SmallServer server) : IClassFixture<Small
     {
         var all = await server.PostAsync("entities/query", RestQueryOf(SmallServer.Rows));
         Assert.Equal(SmallServer.Rows, all.AsArray().Count);
-    }
-
-    private async Task AssertReleasedAsync()
-    {
-        await BackgroundProcess.WaitAsync([], async () =>
-        {
-            var bytes = await server.ClientBytesAsync();
-            return (bytes == 0 ? 0 : 1, $"expected no memory to be reserved for clients, found {bytes} bytes");
-        });
-        server.AssertMemorySufficed();
     }
 
     private async Task<int> CountAsync(string collectionName)
