@@ -10,7 +10,7 @@ public sealed class DisconnectTests
     public async Task Rest_client_that_leaves_during_its_request_is_not_logged_as_a_failure()
     {
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(folder.Data);
+        await using var server = await ServerProcess.HostAsync(folder.Data);
         foreach (var resets in new[] { true, false, true, false })
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { LingerState = new(resets, 0) };

@@ -30,7 +30,7 @@ public sealed partial class RestTests
     {
         using var files = new CertificateFolder();
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(folder.Data, [.. TlsServer.Settings(files, 1),
+        await using var server = await ServerProcess.HostAsync(folder.Data, [.. TlsServer.Settings(files, 1),
             "--common.security.authorizationEnabled", "true", "--common.security.defaultRootPassword", Password]);
         using var handler = new SocketsHttpHandler();
         handler.SslOptions.CertificateChainPolicy = TlsChannel.Trusting(files.Authority);

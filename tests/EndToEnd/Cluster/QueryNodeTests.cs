@@ -61,7 +61,7 @@ public sealed class QueryNodeTests(ITestOutputHelper output)
     public async Task Node_without_room_for_files_gives_its_shards_to_one_that_joins()
     {
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(
+        await using var server = await ServerProcess.HostAsync(
             folder.Data, ["--roles", "coordinator,streamingnode,datanode,proxy", .. ServerProcess.SlowFailover]);
         await using var small = await JoinAsync(folder, server, "--queryNode.sealedBytesMax", "1000");
         using var client = server.Connect();

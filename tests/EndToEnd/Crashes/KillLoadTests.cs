@@ -43,7 +43,7 @@ public sealed class KillLoadTests(ITestOutputHelper output)
             await server.KillAsync();
         }
 
-        await using var last = await ServerProcess.StartAsync(folder.Data, Walking);
+        await using var last = await ServerProcess.HostAsync(folder.Data, Walking);
         await load.OrFailureAsync(load.BeginAsync($"last {last.GrpcAddress}"), last);
         var done = await load.EndAsync();
         output.WriteLine(done);

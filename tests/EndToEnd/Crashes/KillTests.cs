@@ -51,7 +51,7 @@ public sealed class KillTests
             await EndedAsync(flush);
         }
 
-        await using var last = await Deployment.StartAsync(topology, folder.Data);
+        await using var last = await Deployment.HostAsync(topology, folder.Data);
         using var reader = last.Connect();
         await Recovery.WaitUntilLoadedAsync(reader, "kills", last);
         await ledger.AssertByQueryAsync(reader);

@@ -192,7 +192,7 @@ public sealed class DiskTests
 
     private static async Task AssertAllThereAsync(SmallDisk disk, Ledger ledger)
     {
-        await using var server = await Deployment.StartAsync(Topology.OneProcess, disk.Data, s_settings);
+        await using var server = await Deployment.HostAsync(Topology.OneProcess, disk.Data, s_settings);
         using var client = server.Connect();
         await Recovery.WaitUntilLoadedAsync(client, ledger.Collection, server);
         await ledger.AssertByQueryAsync(client);

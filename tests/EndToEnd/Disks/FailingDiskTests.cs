@@ -44,7 +44,7 @@ public sealed class FailingDiskTests
         Assert.Matches("(?i)read-only file system", output);
 
         await disk.MountAgainAsync();
-        await using var next = await Deployment.StartAsync(Topology.OneProcess, disk.Data, s_settings);
+        await using var next = await Deployment.HostAsync(Topology.OneProcess, disk.Data, s_settings);
         using var again = next.Connect();
         await Recovery.WaitUntilLoadedAsync(again, ledger.Collection, next);
         await ledger.AssertByQueryAsync(again);

@@ -50,7 +50,7 @@ public sealed class FolderTests
             Assert.Empty(first.Complaints());
         }
 
-        await using var second = await Deployment.HostAsync(folder.Data);
+        await using var second = await Deployment.HostAsync(Topology.OneProcess, folder.Data);
         using var again = second.Connect();
         await Recovery.WaitUntilLoadedAsync(again, "stops", second);
         await ledger.AssertByQueryAsync(again);
@@ -71,7 +71,7 @@ public sealed class FolderTests
             await first.KillAsync();
         }
 
-        await using var second = await Deployment.StartAsync(Topology.OneProcess, folder.Data, longLease);
+        await using var second = await Deployment.HostAsync(Topology.OneProcess, folder.Data, longLease);
         using var again = second.Connect();
         await Recovery.WaitUntilLoadedAsync(again, "leases", second);
         Assert.True(await ledger.InsertAsync(again, Ledger.BatchRows));

@@ -87,7 +87,7 @@ public sealed class BackupTests
         using var other = new DataFolder();
         var backup = Path.Combine(folder.Path, "backup");
         List<long> keys = [];
-        await using (var server = await ServerProcess.StartAsync(folder.Data))
+        await using (var server = await ServerProcess.HostAsync(folder.Data))
         {
             using var client = server.Connect();
             var notes = await client.CreateCollectionAsync("notes",
@@ -102,7 +102,7 @@ public sealed class BackupTests
             Assert.True(code == 0, text);
         }
 
-        await using (var server = await ServerProcess.StartAsync(other.Data))
+        await using (var server = await ServerProcess.HostAsync(other.Data))
         {
             using var client = server.Connect();
             var (code, text) = await Verbs.RunAsync("restore", "--from", backup, "--to", server.GrpcAddress, "--collection", "again");
@@ -127,7 +127,7 @@ public sealed class BackupTests
         using var folder = new DataFolder();
         var backup = Path.Combine(folder.Path, "backup");
         var ledger = new Ledger("heavy");
-        await using var server = await ServerProcess.StartAsync(folder.Data);
+        await using var server = await ServerProcess.HostAsync(folder.Data);
         using var client = server.Connect();
         await ledger.CreateAsync(client);
         for (var first = 0; first < 30; first++)

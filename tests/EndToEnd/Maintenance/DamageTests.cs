@@ -139,7 +139,7 @@ public sealed class DamageTests
 
         var damaged = Find(folder, "*.idx");
         Verbs.Flip(damaged, (int)new FileInfo(damaged).Length / 2);
-        await using var second = await Deployment.HostAsync(folder.Data, s_separateFiles);
+        await using var second = await Deployment.HostAsync(Topology.OneProcess, folder.Data, s_separateFiles);
         using var again = second.Connect();
         await Recovery.WaitUntilLoadedAsync(again, "mended", second);
         await ledger.AssertByQueryAsync(again);

@@ -57,7 +57,7 @@ public sealed class LogRepairTests
         (code, text) = await Verbs.RunAsync("repair", "log", "--data", folder.Data);
         Assert.True(code == 0 && text.Contains("nothing to repair", StringComparison.Ordinal), $"{code}: {text}");
 
-        await using (var again = await ServerProcess.StartAsync(folder.Data, settings))
+        await using (var again = await ServerProcess.HostAsync(folder.Data, settings))
         {
             (code, text) = await Verbs.RunAsync("repair", "log", "--accept-data-loss", "--data", folder.Data);
             Assert.True(code == 1 && text.Contains("is in use by process", StringComparison.Ordinal), $"{code}: {text}");

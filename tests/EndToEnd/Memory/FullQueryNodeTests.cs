@@ -8,7 +8,7 @@ public sealed class FullQueryNodeTests
     {
         using var folder = new DataFolder();
         var ledger = new Ledger("books");
-        await using var cluster = await Deployment.StartAsync(
+        await using var cluster = await Deployment.HostAsync(
             Topology.FiveProcesses, folder.Data, "--queryNode.growingBytesMax", $"{256 << 10}", "--queryNode.reportInterval", "200ms");
         using var client = cluster.Connect();
         await ledger.CreateAsync(client);

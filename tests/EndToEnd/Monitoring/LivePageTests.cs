@@ -119,7 +119,7 @@ public sealed class LivePageTests : IAsyncLifetime
     [Fact]
     public async Task Proxy_of_a_cluster_tells_equal_names_apart_and_shows_what_other_nodes_know_as_unknown()
     {
-        await using var cluster = await Deployment.StartAsync(Topology.FiveProcesses, _folder.Data);
+        await using var cluster = await Deployment.HostAsync(Topology.FiveProcesses, _folder.Data);
         var collectionName = new string('n', 255);
         float[] vector = [1, 2];
         await _page.SetViewportSizeAsync(400, 800);
@@ -141,7 +141,7 @@ public sealed class LivePageTests : IAsyncLifetime
     [Fact]
     public async Task Collection_is_found_in_a_cluster_and_narrows_the_pipeline_across_a_reload()
     {
-        await using var cluster = await Deployment.StartAsync(Topology.FiveProcesses, _folder.Data);
+        await using var cluster = await Deployment.HostAsync(Topology.FiveProcesses, _folder.Data);
         float[] vector = [1, 2];
         for (var i = 1; i <= 12; i++)
         {

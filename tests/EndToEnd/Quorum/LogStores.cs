@@ -38,7 +38,7 @@ internal sealed class LogStores : IAsyncDisposable
     public static async Task<LogStores> StartWithoutServerAsync(int stores, params string[] more)
     {
         var folder = new DataFolder();
-        var coordinator = await ServerProcess.StartAsync(folder.Data, ["--roles", "coordinator", .. more]);
+        var coordinator = await ServerProcess.HostAsync(folder.Data, ["--roles", "coordinator", .. more]);
         var deployment = new LogStores(coordinator, stores, more) { Folder = folder };
         try
         {

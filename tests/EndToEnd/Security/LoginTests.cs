@@ -17,7 +17,7 @@ public sealed class LoginTests
     {
         Tools.RequireNodeSdk();
         using var folder = new DataFolder();
-        await using (var server = await ServerProcess.StartAsync(folder.Data, s_settings))
+        await using (var server = await ServerProcess.HostAsync(folder.Data, s_settings))
         {
             var (code, output) = await Tools.RunAsync(
                 TimeSpan.FromMinutes(2), "node", ["--test-reporter=tap", "users.mjs"], Path.Combine(Tools.Root, "tests/EndToEnd/node"),

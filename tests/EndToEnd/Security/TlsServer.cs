@@ -9,7 +9,7 @@ public sealed class TlsServer : IAsyncLifetime
 
     internal ServerProcess Process { get; private set; } = null!;
 
-    public async ValueTask InitializeAsync() => Process = await ServerProcess.StartAsync(_folder.Data, Settings(Files, 1));
+    public async ValueTask InitializeAsync() => Process = await ServerProcess.HostAsync(_folder.Data, Settings(Files, 1));
 
     public async ValueTask DisposeAsync()
     {

@@ -67,7 +67,7 @@ public sealed class TlsTests(TlsServer shared) : IClassFixture<TlsServer>, IDisp
     public async Task In_mode_2_a_client_has_to_show_a_certificate_of_the_authority()
     {
         using var strangers = new CertificateFolder();
-        await using var server = await ServerProcess.StartAsync(_folder.Data, TlsServer.Settings(_files, 2));
+        await using var server = await ServerProcess.HostAsync(_folder.Data, TlsServer.Settings(_files, 2));
         await Assert.ThrowsAsync<RpcException>(() => AskAsync(server, _files));
         await Assert.ThrowsAsync<RpcException>(() => AskAsync(server, _files, Own(strangers)));
         await AskAsync(server, _files, Own(_files));

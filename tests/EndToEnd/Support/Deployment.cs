@@ -20,26 +20,28 @@ internal sealed class Deployment : IAsyncDisposable
     public string Address => Proxy.GrpcAddress;
 
     /// <inheritdoc cref="ServerProcess.HostAsync"/>
-    public static async Task<Deployment> HostAsync(string dataFolder, params string[] more) =>
-        new() { _processes = { await ServerProcess.HostAsync(dataFolder, more) } };
+    public static Task<Deployment> HostAsync(Topology topology, string dataFolder, params string[] more) =>
+        StartAsync(topology, arguments => ServerProcess.HostAsync(dataFolder, [.. arguments, .. more]));
 
-    public static async Task<Deployment> StartAsync(Topology topology, string dataFolder, params string[] more)
+    public static Task<Deployment> StartAsync(Topology topology, string dataFolder, params string[] more) =>
+        StartAsync(topology, arguments => ServerProcess.StartAsync(dataFolder, [.. arguments, .. more]));
+
+    private static async Task<Deployment> StartAsync(Topology topology, Func<string[], Task<ServerProcess>> start)
     {
         var deployment = new Deployment();
         try
         {
             if (topology == Topology.OneProcess)
             {
-                deployment._processes.Add(await ServerProcess.StartAsync(dataFolder, more));
+                deployment._processes.Add(await start([]));
                 return deployment;
             }
 
-            var coordinator = await ServerProcess.StartAsync(dataFolder, ["--roles", "coordinator", .. more]);
+            var coordinator = await start(["--roles", "coordinator"]);
             deployment._processes.Add(coordinator);
             foreach (var role in Workers)
             {
-                deployment._processes.Add(
-                    await ServerProcess.StartAsync(dataFolder, ["--roles", role, "--coordinator", coordinator.GrpcAddress, .. more]));
+                deployment._processes.Add(await start(["--roles", role, "--coordinator", coordinator.GrpcAddress]));
             }
 
             return deployment;

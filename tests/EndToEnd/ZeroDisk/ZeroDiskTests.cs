@@ -47,7 +47,7 @@ public sealed class ZeroDiskTests(SharedS3 s3) : IAsyncLifetime
             await first.KillAsync();
         }
 
-        await using (var second = await ServerProcess.StartAsync(nothing, Arguments))
+        await using (var second = await ServerProcess.HostAsync(nothing, Arguments))
         {
             using var client = second.Connect();
             await ledger.AssertByQueryAsync(client);

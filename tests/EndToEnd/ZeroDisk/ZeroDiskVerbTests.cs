@@ -30,7 +30,7 @@ public sealed class ZeroDiskVerbTests(SharedS3 s3) : IAsyncLifetime
         int code;
         string text;
         string[] truncatingLate = [.. _services.Arguments, "--streamingnode.truncationInterval", "01:00:00"];
-        await using (var server = await ServerProcess.StartAsync(nothing, truncatingLate))
+        await using (var server = await ServerProcess.HostAsync(nothing, truncatingLate))
         {
             using var client = server.Connect();
             await ledger.CreateAsync(client);
