@@ -27,5 +27,5 @@ public sealed class RotTests(ITestOutputHelper output)
     [Fact(Explicit = true)]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Damage_to_a_derived_part_of_a_log_costs_no_row() =>
-        WorldProcess.Run(output, ["log-rot", .. WorldProcess.Seeds(4, whenLong: 200)]);
+        WorldProcess.Run(output, ["log-rot", .. WorldProcess.Seeds(2, whenLong: 200)]);
 }

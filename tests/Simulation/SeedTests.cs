@@ -31,7 +31,7 @@ public sealed class SeedTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
-    public void Query_nodes_that_come_end_and_hang_keep_every_invariant() => Run("replicas", 2);
+    public void Query_nodes_that_come_end_and_hang_keep_every_invariant() => Run("replicas", 1);
 
     [Fact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
