@@ -91,9 +91,9 @@ public sealed class DefaultReadTests
         await using var world = await StartAsync(shards: 1);
         var call = world.Call();
         call.RequestHeaders.Add(IdempotencyHeaders.Key, "k");
-        world.Log.LosesKeyedReplies = true;
+        world.Log.LosesReply = _ => true;
         Assert.NotEqual(0, (await world.Service.Insert(Rows("c", 1, 1), call)).Status.Code);
-        world.Log.LosesKeyedReplies = false;
+        world.Log.LosesReply = _ => false;
 
         Ok((await world.Service.Insert(Rows("c", 1, 1), call)).Status);
 

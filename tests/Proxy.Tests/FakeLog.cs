@@ -28,8 +28,11 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
     /// <summary>Rejects keyed appends before their receipts are consulted.</summary>
     public MiniMilvusException? Backpressure { get; set; }
 
-    /// <summary>Whether the first attempt of a keyed append is applied, but ends with an unknown outcome.</summary>
-    public bool LosesKeyedReplies { get; set; }
+    /// <summary>Whether the condition of an append fails.</summary>
+    public Func<VChannel, bool> HasChanged { get; set; } = _ => false;
+
+    /// <summary>Whether an append is applied, but ends with an unknown outcome.</summary>
+    public Func<VChannel, bool> LosesReply { get; set; } = _ => false;
 
     public Func<CancellationToken, Task> BeforeSignal { get; set; } = _ => Task.CompletedTask;
 
@@ -42,8 +45,19 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
 
     public IEnumerable<MessageBody> Bodies => Appends.SelectMany(a => a.Messages);
 
-    public ValueTask<AppendResult> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
+    public async ValueTask<AppendResult> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
     {
+        var result = await ApplyAsync(channel, messages);
+        return LosesReply(channel) ? throw MiniMilvusException.OutcomeUnknown("the reply was lost") : result;
+    }
+
+    private ValueTask<AppendResult> ApplyAsync(VChannel channel, ImmutableArray<MessageBody> messages)
+    {
+        if (messages is [DeleteBody { IfUnchangedSince: not null }, ..] && HasChanged(channel))
+        {
+            throw MiniMilvusException.Conflict(ErrorReason.WriteConflict, "changed");
+        }
+
         var rejections = messages.OfType<InsertBody>().Select(insert => InsertFate(channel, insert));
         if ((Fate(channel) ?? rejections.FirstOrDefault(e => e is not null)) is { } failure)
         {
@@ -88,9 +102,9 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
 
         var result = key.IsLookup
             ? throw MiniMilvusException.Conflict(ErrorReason.WriteConflict, "not used")
-            : await AppendAsync(channel, messages, ct);
+            : await ApplyAsync(channel, messages);
         _repeats[key.Receipt.Key] = result with { Earlier = key.Receipt };
-        return LosesKeyedReplies ? throw MiniMilvusException.OutcomeUnknown("the reply was lost") : result;
+        return LosesReply(channel) ? throw MiniMilvusException.OutcomeUnknown("the reply was lost") : result;
     }
 
     public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp wanted, CancellationToken ct) =>
