@@ -1,18 +1,15 @@
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Compaction;
 using MiniMilvus.Proxy.Ddl;
-using MiniMilvus.Proxy.Delete;
 using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Flush;
 using MiniMilvus.Proxy.Grpc;
-using MiniMilvus.Proxy.Idempotency;
 using MiniMilvus.Proxy.Import;
-using MiniMilvus.Proxy.Insert;
-using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Search;
 using MiniMilvus.Proxy.Snapshots;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy;
 

@@ -2,7 +2,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Proxy.Errors;
-using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Tests;
 

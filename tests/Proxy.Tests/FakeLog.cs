@@ -5,7 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Keys;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Tests;
 

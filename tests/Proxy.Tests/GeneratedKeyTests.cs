@@ -5,7 +5,7 @@ using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Writes;
 using static MiniMilvus.Proxy.Tests.Wire;
 
 namespace MiniMilvus.Proxy.Tests;

@@ -7,7 +7,7 @@ using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
-using MiniMilvus.Proxy.Idempotency;
+using MiniMilvus.Proxy.Writes;
 using static MiniMilvus.Proxy.Tests.Wire;
 using Operation = MiniMilvus.Contracts.Wire.Schema.FieldPartialUpdateOp.Types.OpType;
 

@@ -3,7 +3,7 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
-using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Tests;
 

@@ -1,7 +1,7 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Tests;
 

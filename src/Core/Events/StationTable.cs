@@ -10,9 +10,9 @@ public static class StationTable
 {
     public static readonly ImmutableArray<StationDefinition> All =
     [
-        Row(Station.InsertHandler, 1, "received", "Proxy/Insert/InsertHandler", "the request is decoded"),
-        Row(Station.RowValidator, 2, "checked", "Proxy/Insert/RowValidator", "all rows match the schema"),
-        Row(Station.RowRouter, 3, "routed", "Proxy/Insert/RowRouter", "each row has a primary key and one vchannel"),
+        Row(Station.InsertHandler, 1, "received", "Proxy/Writes/InsertHandler", "the request is decoded"),
+        Row(Station.RowValidator, 2, "checked", "Proxy/Writes/Rows/RowValidator", "all rows match the schema"),
+        Row(Station.RowRouter, 3, "routed", "Proxy/Writes/Rows/RowRouter", "each row has a primary key and one vchannel"),
         Row(Station.ChannelAppender, 4, "sent", "Proxy/Streaming/ChannelAppender", "sent to the pchannel's owner"),
         Row(Station.AppendService, 5, "accepted", "StreamingNode/Append/AppendService", "this node owns the channel in this term") with
         {

@@ -5,7 +5,7 @@ using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Import.Formats;
-using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Writes;
 using CoreField = MiniMilvus.Core.Schema.FieldSchema;
 
 namespace MiniMilvus.Maintenance.Import;

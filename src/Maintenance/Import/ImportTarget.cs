@@ -9,8 +9,8 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy;
-using MiniMilvus.Proxy.Insert;
 using MiniMilvus.Proxy.Values;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Maintenance.Import;
 

@@ -3,7 +3,7 @@ using System.Text;
 using Grpc.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Proxy.Idempotency;
+using MiniMilvus.Proxy.Writes;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Access;

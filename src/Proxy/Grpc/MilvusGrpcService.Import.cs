@@ -23,7 +23,7 @@ public sealed partial class MilvusGrpcService
         Run(context, async ct =>
         {
             var database = RpcGuard.Database(context, request.DbName);
-            var key = Idempotency.IdempotencyKeys.Of(context, request.IdempotencyKey);
+            var key = Writes.IdempotencyKeys.Of(context, request.IdempotencyKey);
             var mayRepeatIn = Access.AccessInterceptor.MayRepeatIn(context, nameof(Import), database, request);
             var requester = RequesterOf(context);
             if (key is not null

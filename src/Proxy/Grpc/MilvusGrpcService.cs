@@ -5,15 +5,13 @@ using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Compaction;
 using MiniMilvus.Proxy.Ddl;
-using MiniMilvus.Proxy.Delete;
 using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Flush;
-using MiniMilvus.Proxy.Idempotency;
 using MiniMilvus.Proxy.Import;
-using MiniMilvus.Proxy.Insert;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Search;
 using MiniMilvus.Proxy.Snapshots;
+using MiniMilvus.Proxy.Writes;
 using WireStatus = MiniMilvus.Contracts.Wire.Common.Status;
 
 namespace MiniMilvus.Proxy.Grpc;

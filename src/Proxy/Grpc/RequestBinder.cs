@@ -4,7 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Grpc;
 

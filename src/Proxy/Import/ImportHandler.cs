@@ -9,7 +9,7 @@ using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
-using MiniMilvus.Proxy.Idempotency;
+using MiniMilvus.Proxy.Writes;
 using MiniMilvus.Storage.Catalog;
 using ImportState = MiniMilvus.Core.Catalog.ImportState;
 using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;

@@ -5,7 +5,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Import.Formats;
-using MiniMilvus.Proxy.Keys;
+using MiniMilvus.Proxy.Writes;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 

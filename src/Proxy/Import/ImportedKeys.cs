@@ -1,7 +1,7 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Proxy.Keys;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Import;
 

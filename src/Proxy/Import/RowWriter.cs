@@ -5,7 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Import.Formats;
-using MiniMilvus.Proxy.Insert;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Import;
 

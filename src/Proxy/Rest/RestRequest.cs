@@ -8,7 +8,7 @@ using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Grpc;
-using MiniMilvus.Proxy.Idempotency;
+using MiniMilvus.Proxy.Writes;
 using WireStatus = MiniMilvus.Contracts.Wire.Common.Status;
 
 namespace MiniMilvus.Proxy.Rest;

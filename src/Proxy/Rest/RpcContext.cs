@@ -4,7 +4,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using MiniMilvus.Contracts;
 using MiniMilvus.Proxy.Access;
-using MiniMilvus.Proxy.Idempotency;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Rest;
 

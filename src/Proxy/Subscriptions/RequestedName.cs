@@ -2,7 +2,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
-using MiniMilvus.Proxy.Idempotency;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Subscriptions;
 

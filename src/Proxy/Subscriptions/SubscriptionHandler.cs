@@ -7,10 +7,10 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
-using MiniMilvus.Proxy.Idempotency;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Subscriptions.Events;
 using MiniMilvus.Proxy.Subscriptions.Reading;
+using MiniMilvus.Proxy.Writes;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Subscriptions;

@@ -3,8 +3,8 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Subscriptions.Reading;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Subscriptions.Events;
 

@@ -5,10 +5,10 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Proxy.Keys;
 using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Subscriptions.Reading;
 using MiniMilvus.Proxy.Values;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Subscriptions.Events;
 
