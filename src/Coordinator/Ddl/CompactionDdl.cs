@@ -82,7 +82,7 @@ internal sealed class CompactionDdl(DdlContext context, CompactionOptions option
             .Concat(segments.Where(s => s.IsDamaged)
                 .Select(s => new CompactionPlan(s.Channel, s.Partition, [s.Id], CompactionPlanState.Failed, SegmentId.None)));
 
-        bool HasDeadRows(SegmentRecord s) => s.MaxTick > s.RowsUntil
+        bool HasDeadRows(SegmentRecord s) => s.MaxTick > s.RowsUntil || s.MinTick < TimeToLive.FormerlyExpiredAt(collection, horizon)
             || (TimeToLive.LongestSince(collection, horizon) is { } ttl
                 && RestoredAges.Of(collection).WrittenAt(s.MinTick) <= horizon.Minus(ttl))
             || (files.TryGetValue(s.Channel, out var of) && of.Any(f => CompactionPlanner.Concerns(f, s)));

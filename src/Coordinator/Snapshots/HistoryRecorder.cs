@@ -43,12 +43,14 @@ internal sealed class HistoryRecorder(DdlContext context)
             return after;
         }
 
-        var all = (before.FormerTimesToLive ?? [])
-            .Add(new FormerTimeToLive(before.Properties.GetValueOrDefault(TimeToLive.Property), await context.NowAsync(ct)));
+        var value = before.Properties.GetValueOrDefault(TimeToLive.Property);
+        var all = (before.FormerTimesToLive ?? []).Add(new FormerTimeToLive(value, await context.NowAsync(ct)) { IsFinal = true });
+        var forgotten = all[..Math.Max(0, all.Length - TimesToLiveMax)];
         return after with
         {
-            FormerTimesToLive = [.. all.TakeLast(TimesToLiveMax)],
-            RowsDroppedAt = all.SkipLast(TimesToLiveMax).Select(former => former.Until).Aggregate(after.RowsDroppedAt, Timestamp.Later),
+            FormerTimesToLive = all[forgotten.Length..],
+            RowsDroppedAt = forgotten.Select(former => former.Until).Aggregate(after.RowsDroppedAt, Timestamp.Later),
+            ExpiredUntil = TimeToLive.FormerlyExpiredAt(before with { FormerTimesToLive = forgotten }, Timestamp.Max),
         };
     }
 }

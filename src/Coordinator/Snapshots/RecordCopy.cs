@@ -91,6 +91,7 @@ internal sealed class RecordCopy(DdlContext context, CollectionId target, Timest
         Indexes = source.Indexes,
         Consistency = source.Consistency,
         Properties = source.Properties,
+        ExpiredUntil = source.ExpiredUntil,
         CreatedAt = at,
         UpdatedAt = at,
     };

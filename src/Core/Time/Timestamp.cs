@@ -35,6 +35,7 @@ public readonly record struct Timestamp(ulong Value) : IComparable<Timestamp>
 
     public int CompareTo(Timestamp other) => Value.CompareTo(other.Value);
     public static Timestamp Later(Timestamp a, Timestamp b) => a > b ? a : b;
+    public static Timestamp Earlier(Timestamp a, Timestamp b) => a < b ? a : b;
     public static bool operator <(Timestamp a, Timestamp b) => a.Value < b.Value;
     public static bool operator >(Timestamp a, Timestamp b) => a.Value > b.Value;
     public static bool operator <=(Timestamp a, Timestamp b) => a.Value <= b.Value;

@@ -207,7 +207,8 @@ internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProv
 
         return waits.Min();
 
-        bool Ages(SegmentCounts segment) => TimeToLive.Of(view.Collection) is not null || counts.HomeOf(segment.Record.Partition).IsPart;
+        bool Ages(SegmentCounts segment) => TimeToLive.Of(view.Collection) is not null
+            || TimeToLive.ChangedAt(view.Collection) > view.Horizon || counts.HomeOf(segment.Record.Partition).IsPart;
     }
 
     private IEnumerable<Job> Reports(ShardView view)

@@ -103,7 +103,7 @@ internal sealed class BackupExpectation(IReadOnlyList<CollectionModel> models, I
         string? RowsDifference(int index, int shard)
         {
             var state = history[index].State;
-            var expired = (state with { Purgeable = default }).ExpiredAt(tick);
+            var expired = (state with { Expired = default }).ExpiredAt(tick);
             var gone = history.LastOrDefault(change => change.Before <= expired)?.State.Rows.Intersect(state.Rows) ?? [];
             return CollectionContent.Difference(
                 state.Expected(content, readAt).Except(gone.Select(row => row.Stored)).Where(IsOnShard), content.Rows.Where(IsOnShard));

@@ -17,13 +17,13 @@ internal sealed record ModelRow(StoredRow Stored, Timestamp WrittenAfter)
 
 /// <summary>What a collection must hold, according to the requests of its only client.</summary>
 /// <param name="TimeToLive">In seconds; 0 = none.</param>
-/// <param name="Purgeable">Rows up to this timestamp were expired for a whole retention period under earlier times to live.</param>
+/// <param name="Expired">Rows up to this timestamp may have expired under earlier times to live.</param>
 internal sealed record CollectionState(
     ImmutableList<ModelRow> Rows, ImmutableSortedSet<string> Partitions, ImmutableSortedSet<string> Aliases, int TimeToLive,
-    Timestamp Purgeable)
+    Timestamp Expired)
 {
     public Timestamp ExpiredAt(Timestamp at) =>
-        TimeToLive == 0 ? Purgeable : Timestamp.Later(Purgeable, at.Minus(TimeSpan.FromSeconds(TimeToLive)));
+        TimeToLive == 0 ? Expired : Timestamp.Later(Expired, at.Minus(TimeSpan.FromSeconds(TimeToLive)));
 
     /// <summary>The rows that a copy must have. An expired row is optional, so it counts only if the copy has it.</summary>
     public IEnumerable<StoredRow> Expected(CollectionContent copy, Timestamp at) =>

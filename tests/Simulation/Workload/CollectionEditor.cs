@@ -45,7 +45,6 @@ internal sealed class CollectionEditor(SimWorld world, SimClient client, Random 
 
     private static readonly string[] s_partitions = ["_default", "a", "b"];
 
-    private readonly List<(int Seconds, Timestamp Until)> _formerTimesToLive = [];
     private Timestamp _now;
 
     public CollectionModel Collection { get; } = new(name, 2, world.Violations);
@@ -107,7 +106,7 @@ internal sealed class CollectionEditor(SimWorld world, SimClient client, Random 
                 Record(State with { Rows = [] });
                 break;
             case Edit.SetTimeToLive:
-                await SetTimeToLiveAsync(began);
+                await SetTimeToLiveAsync();
                 break;
             case Edit.AddField:
                 await client.AddFieldAsync(name);
@@ -218,17 +217,14 @@ internal sealed class CollectionEditor(SimWorld world, SimClient client, Random 
         Record(State with { Rows = State.Rows.RemoveAll(r => r.Partition == partition), Partitions = State.Partitions.Remove(partition) });
     }
 
-    private async Task SetTimeToLiveAsync(Timestamp began)
+    private async Task SetTimeToLiveAsync()
     {
         var seconds = State.TimeToLive == 0 ? random.Next(1, 4) : random.Next(2) * 20;
         await SetAsync(name, TimeToLive.Property, seconds);
         var former = State;
         Record(former with { TimeToLive = seconds });
-        var horizon = (await NowAsync()).Minus(Retention!.Value);
-        var inEffect = _formerTimesToLive.Where(t => t.Until > horizon).Select(t => t.Seconds).Append(former.TimeToLive);
-        var purgeable = inEffect.Min(life => (former with { TimeToLive = life }).ExpiredAt(horizon));
-        _formerTimesToLive.Add((former.TimeToLive, began));
-        History[^1] = History[^1] with { State = State with { Purgeable = purgeable } };
+        var expired = former.ExpiredAt(await NowAsync());
+        History[^1] = History[^1] with { State = State with { Expired = expired } };
     }
 
     /// <summary>One new row joins the moved ones, so that there is always something to move.</summary>

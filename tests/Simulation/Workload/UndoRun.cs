@@ -96,9 +96,8 @@ internal sealed class UndoRun(SimWorld world, SimClient client, Random random)
 
         _forks++;
         var found = await _editor.ReadAsync(fork);
-        var horizon = promised == TimeSpan.Zero ? moment.At : Timestamp.Later(moment.At, (await NowAsync()).Minus(promised));
         var difference = found.Difference(moment.State.Partitions, moment.State.TimeToLive)
-            ?? CollectionContent.Difference(moment.State.Expected(found, horizon), found.Rows);
+            ?? CollectionContent.Difference(moment.State.Expected(found, await NowAsync()), found.Rows);
         Require(difference is null, $"{fork}: {difference}");
         await client.UntilOkAsync("drop", (s, c) => s.DropCollection(new DropCollectionRequest { CollectionName = fork }, c));
     }

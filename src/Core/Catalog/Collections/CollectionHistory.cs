@@ -24,6 +24,7 @@ public static class CollectionHistory
         },
         DroppedPartitions = null,
         FormerTimesToLive = null,
+        ExpiredUntil = TimeToLive.FormerlyExpiredAt(collection, at),
     };
 
     /// <summary>The retained partitions and parts that were dropped after a timestamp.</summary>

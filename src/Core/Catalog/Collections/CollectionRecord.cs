@@ -72,6 +72,13 @@ public sealed record CollectionRecord
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<FormerTimeToLive>? FormerTimesToLive { get; init; }
 
+    /// <summary>
+    /// The rows committed up to this have expired under a time to live that <see cref="FormerTimesToLive"/> no longer has, or that was
+    /// in effect in the source of a fork (S23).
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Timestamp ExpiredUntil { get; init; }
+
     /// <summary>The latest change that <see cref="CollectionHistory"/> has forgotten. No fork can reach an earlier time (F5).</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Timestamp RowsDroppedAt { get; init; }

@@ -25,10 +25,36 @@ public static class TimeToLive
             .Append(Of(collection)).MaxBy(life => life ?? TimeSpan.MaxValue);
 
     /// <summary>The rows committed at or below this are expired for a read at <paramref name="at"/>; zero = none is.</summary>
-    public static Timestamp ExpiredAt(CollectionRecord collection, Timestamp at) =>
-        Of(collection) is { } life ? RestoredAges.Of(collection).LastWrittenBy(at.Minus(life)) : Timestamp.Zero;
+    public static Timestamp ExpiredAt(CollectionRecord collection, Timestamp at) => Timestamp.Later(
+        FormerlyExpiredAt(collection, at),
+        Of(collection) is { } life ? RestoredAges.Of(collection).LastWrittenBy(at.Minus(life)) : Timestamp.Zero);
 
-    /// <summary>The timestamps at which the time to live was extended or removed after rows could have expired.</summary>
+    /// <summary>The same for the earlier times to live. Expiry is final, so a longer one revives none of these rows (S23).</summary>
+    public static Timestamp FormerlyExpiredAt(CollectionRecord collection, Timestamp at)
+    {
+        var expired = collection.ExpiredUntil;
+        foreach (var former in collection.FormerTimesToLive ?? [])
+        {
+            if (former.IsFinal && Parse(former.Value) is { } life)
+            {
+                var end = Timestamp.Earlier(at, former.Until);
+                expired = Timestamp.Later(expired, RestoredAges.Of(collection).LastWrittenBy(end.Minus(life)));
+            }
+
+            if (former.Until > at)
+            {
+                break;
+            }
+        }
+
+        return expired;
+    }
+
+    /// <summary>When the time to live last changed, or zero.</summary>
+    public static Timestamp ChangedAt(CollectionRecord collection) =>
+        collection.FormerTimesToLive is [.., var last] ? last.Until : Timestamp.Zero;
+
+    /// <summary>The timestamps at which an earlier release extended or removed the time to live after rows could have expired.</summary>
     public static IEnumerable<Timestamp> Revivals(CollectionRecord collection)
     {
         var history = collection.FormerTimesToLive ?? [];
@@ -37,7 +63,8 @@ public static class TimeToLive
             : Timestamp.Zero; // A fork inherits older rows.
         foreach (var (former, next) in history.Zip(history.Skip(1).Select(f => Parse(f.Value)).Append(Of(collection))))
         {
-            if (Parse(former.Value) is { } life && (next is null || next > life) && former.Until.Minus(life) > oldestRow)
+            if (!former.IsFinal && Parse(former.Value) is { } life && (next is null || next > life)
+                && former.Until.Minus(life) > oldestRow)
             {
                 yield return former.Until;
             }
