@@ -48,7 +48,7 @@ public static class StationTable
             Through = new("Proxy/Reading/ReplicaRouter", "chooses query nodes, local or remote"),
         },
         Search(Station.SegmentsSearched, 5, "searched", "QueryNode/Search/SearchJobs", "each node has its top hits"),
-        Search(Station.ResultReduced, 6, "reduced", "Proxy/Search/ResultReducer", "one result, each primary key once"),
+        Search(Station.ResultReduced, 6, "reduced", "Proxy/Search/ResultReducer", "one result, each row once"),
 
         Takeover(Station.TermGranted, 1, "term granted", "StreamingNode/StreamingNodeRole", "the node has learned its new term") with
         {

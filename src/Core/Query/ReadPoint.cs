@@ -27,7 +27,7 @@ public readonly record struct ReadPoint(Timestamp Timestamp, ReadCut Cut)
 
         var ticks = collection.Channels.Select(c => KeyValuePair.Create(c, Timestamp.Later(self.At(c), other.At(c)))).ToList();
         // Rows expire as of the latest timestamp. Otherwise it need not exceed those of the shards, and a single shard needs no cut.
-        latest = TimeToLive.Of(collection) is null ? ticks.Max(t => t.Value) : latest;
+        latest = TimeToLive.Of(collection) is null ? Timestamp.Later(ticks.Max(t => t.Value), TimeToLive.ChangedAt(collection)) : latest;
         return new(latest, new ReadCut(ticks.Where(t => t.Value < latest).ToImmutableDictionary()));
     }
 }

@@ -5,7 +5,7 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.Core.Query;
 
 /// <summary>The hits of all queries one after the other; <see cref="Counts"/> says how many each query has.</summary>
-/// <param name="Keys">Primary keys, one a hit; unique within a query (Q5), but for searches by element.</param>
+/// <param name="Keys">Primary keys, one a hit; unique within a query and a partition (Q5), but for searches by element.</param>
 /// <param name="Scores">As users see them: L2 squared, IP, cosine; best first.</param>
 /// <param name="Columns">The output fields, one row a hit.</param>
 /// <param name="Snapshot">The timestamp T that the search ran at (Q1).</param>
@@ -17,4 +17,6 @@ public sealed record SearchResult(ImmutableArray<int> Counts, Column Keys, Immut
 
     /// <summary>The answer to <see cref="SearchRequest.CountsTerms"/>.</summary>
     internal CorpusStatistics? Statistics { get; init; }
+
+    internal RowId IdAt(int row) => RowId.Of(Keys, Columns, row);
 }

@@ -132,6 +132,10 @@ internal sealed class Catalog(ICoordinator coordinator, CatalogView view, ProxyO
             : MiniMilvusException.Invalid(
                 $"not support manually specifying the partition names if partition key mode is used: found '{name}'"));
 
+    /// <summary>The partition that gets the rows of a write: the named one, or else the default one.</summary>
+    public static PartitionId WrittenPartition(CollectionRecord collection, string name) =>
+        Partition(collection, name.Length > 0 ? name : CollectionRecord.DefaultPartition).Id;
+
     private static MiniMilvusException NoPartition(CollectionRecord collection, string name) =>
         MiniMilvusException.NotFound(ErrorReason.PartitionNotFound,
             $"partition not found[collection={collection.Name}][partition={name}]: "
@@ -191,6 +195,10 @@ internal sealed class Catalog(ICoordinator coordinator, CatalogView view, ProxyO
 
     public static IEnumerable<PartitionRecord> PartitionsOf(CollectionRecord collection) =>
         collection.Partitions.Where(p => p.State == DdlState.Created && !p.Id.IsPart);
+
+    /// <summary>Only then can a key have several rows (S17).</summary>
+    public static bool HasSeveralPartitions(CollectionRecord collection) =>
+        collection.Partitions.Length > 1 && PartitionsOf(collection).Skip(1).Any();
 
     /// <summary>
     /// The collection's schema once it is newer than a version. Its shards know a new one a moment before the catalog has it (S11).

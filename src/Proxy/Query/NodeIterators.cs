@@ -29,14 +29,15 @@ internal sealed class NodeIterators
 
     public static bool IsClient(string userAgent) => userAgent.Contains("grpc-node", StringComparison.Ordinal);
 
+    /// <summary>Whether the request is the one that an iterator is expected to send next.</summary>
     /// <exception cref="RpcException">
     /// InvalidArgument, which the SDK does not retry. It would take an error in the response for the end of the rows.
     /// </exception>
-    public void RequireSame(CollectionRecord collection, QueryRequest request)
+    public bool IsPage(CollectionRecord collection, QueryRequest request)
     {
         if (request.QueryParams.All(parameter => parameter.Key != "limit"))
         {
-            return;
+            return false;
         }
 
         var hash = Hash(collection, request, request.Expr);
@@ -45,7 +46,7 @@ internal sealed class NodeIterators
             var expected = _cursors.FindAll(cursor => cursor.Request == hash);
             if (expected.Count == 0 || expected.Exists(cursor => cursor.Collection == collection.Id))
             {
-                return;
+                return expected.Count > 0;
             }
 
             _cursors.Remove(expected[0]); // An abandoned iterator must not fail an equal query more than once.

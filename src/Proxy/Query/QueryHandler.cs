@@ -44,17 +44,13 @@ internal sealed class QueryHandler(
         async ValueTask<(CollectionRecord, QueryResults)> AttemptAsync(string _)
         {
             var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
-            if (isNode)
-            {
-                _nodeIterators.RequireSame(collection, request);
-            }
-
-            return (collection, await QueryAsync(collection, request, readableSince(collection), ct));
+            var isNodePage = isNode && _nodeIterators.IsPage(collection, request);
+            return (collection, await QueryAsync(collection, request, isNodePage, readableSince(collection), ct));
         }
     }
 
     private async ValueTask<QueryResults> QueryAsync(
-        CollectionRecord collection, QueryRequest request, Timestamp readableSince, CancellationToken ct)
+        CollectionRecord collection, QueryRequest request, bool isNodePage, Timestamp readableSince, CancellationToken ct)
     {
         var isCount = request.OutputFields.Any(IsCount);
         var parameters = RequestParams.Of(request.QueryParams);
@@ -107,12 +103,17 @@ internal sealed class QueryHandler(
         {
             var names = request.PartitionNames;
             read = snapshot.HasLeftFirstPage ? read with { Partitions = Catalog.PartitionsToRead(collection, names) } : read;
-            var result = await retriever.RetrieveAsync(collection, read, snapshot, ct);
+            var result = await RetrieveAsync(read, snapshot);
             return level is { IsIterator: true, IsExact: false }
                 && await catalog.PartitionsSinceAsync(collection, names, read.Partitions, result.Snapshot, ct) is { } more
-                ? await retriever.RetrieveAsync(collection, read with { Partitions = more }, snapshot, ct)
+                ? await RetrieveAsync(read with { Partitions = more }, snapshot)
                 : result;
         }
+
+        ValueTask<RetrieveResult> RetrieveAsync(RetrieveRequest rows, ReadSnapshot snapshot) =>
+            (level.IsIterator || isNodePage) && limit is not null && order is null && Catalog.HasSeveralPartitions(collection)
+                ? IteratorPage.ReadAsync(collection, rows, isNodePage, page => retriever.RetrieveAsync(collection, page, snapshot, ct))
+                : retriever.RetrieveAsync(collection, rows, snapshot, ct);
     }
 
     private QueryResults Answer(CollectionRecord collection, OutputFields? output, long? limit, RetrieveResult result)

@@ -5,11 +5,12 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Query;
 
-/// <summary>Reads rows by filter from every shard and merges them in the request's order, each key once.</summary>
+/// <summary>Reads rows by filter from every shard and merges them in the request's order.</summary>
 internal sealed class Retriever(QueryFanOut reader)
 {
     public static void CheckLoaded(CollectionRecord collection)
@@ -24,6 +25,10 @@ internal sealed class Retriever(QueryFanOut reader)
     /// <summary>A request for all shards. Its timestamp comes from the snapshot that it is read on.</summary>
     public static RetrieveRequest RequestFor(CollectionRecord collection) =>
         new() { Collection = collection.Id, Channels = collection.Channels, Point = ReadPoint.AtLeast(Timestamp.Zero) };
+
+    /// <summary>Adds what tells the rows of one key apart, if the collection can have several (<see cref="RowId"/>).</summary>
+    public static ImmutableArray<FieldId> WithPartition(CollectionRecord collection, ImmutableArray<FieldId> fields) =>
+        Catalog.HasSeveralPartitions(collection) ? fields.Add(RowId.PartitionField) : fields;
 
     /// <param name="request">The primary key must be among its output fields, unless it only counts.</param>
     /// <returns>The output fields, followed by any other fields of the order.</returns>

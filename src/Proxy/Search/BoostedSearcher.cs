@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
-using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Proxy.Search;
 
@@ -23,8 +23,8 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
         var lifted = await SearchBudget.RunAllAsync(boosts.Functions.Select(b => b.Filter).OfType<FilterExpression>(),
             f => searcher.SearchAsync(Wide(search.Plan.Limit, search.Filter.And(f)), snapshot, ct).AsTask());
         ImmutableArray<SearchResult> found = [all, .. lifted];
-        var keys = found.SelectMany(r => Enumerable.Range(0, r.Keys.Count).Select(row => RowBatch.KeyOf(r.Keys, row))).ToHashSet();
-        var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, keys, snapshot, ct));
+        var ids = found.SelectMany(r => RowId.AllOf(r.Keys, r.Columns)).ToHashSet();
+        var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, ids, snapshot, ct));
         return Rank(search, boosts, found, passing, ct);
 
         PreparedSearch Wide(int rows, ReadFilter filter)
@@ -36,43 +36,42 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
     }
 
     /// <summary>Which of the rows pass a filter.</summary>
-    private async Task<HashSet<PrimaryKey>> PassingAsync(
-        PreparedSearch search, FilterExpression? filter, HashSet<PrimaryKey> keys, ReadSnapshot snapshot, CancellationToken ct)
+    private async Task<HashSet<RowId>> PassingAsync(
+        PreparedSearch search, FilterExpression? filter, HashSet<RowId> ids, ReadSnapshot snapshot, CancellationToken ct)
     {
-        if (filter is null || keys.Count == 0)
+        if (filter is null || ids.Count == 0)
         {
-            return keys;
+            return ids;
         }
 
         var key = search.Collection.Schema.PrimaryKey;
-        var named = keys.Select(k => k.Text is { } text ? FilterValue.Of(text) : FilterValue.Of(k.Number));
         var found = await retriever.RetrieveAsync(search.Collection, Retriever.RequestFor(search.Collection) with
         {
             Partitions = search.Partitions,
-            Where = ReadFilter.Of(new AndFilter([new InFilter(new FieldOperand(key), [.. named]), filter])),
-            OutputFields = [key.Id],
+            Where = ReadFilter.Of(new AndFilter([KeyColumns.FilterOf(key, ids.Select(id => id.Key).Distinct()), filter])),
+            OutputFields = Retriever.WithPartition(search.Collection, [key.Id]),
         }, snapshot, ct);
         search.Budget.Charge(found.Columns[0].Bytes);
-        return Enumerable.Range(0, found.Columns[0].Count).Select(row => RowBatch.KeyOf(found.Columns[0], row)).ToHashSet();
+        return [.. RowId.AllOf(found.Columns[0], found.Columns)];
     }
 
     private static SearchResult Rank(
-        PreparedSearch search, Boosts boosts, ImmutableArray<SearchResult> found, List<HashSet<PrimaryKey>> passing, CancellationToken ct)
+        PreparedSearch search, Boosts boosts, ImmutableArray<SearchResult> found, List<HashSet<RowId>> passing, CancellationToken ct)
     {
         var (plan, at) = (search.Plan, new int[found.Length]);
         var (counts, picks, scores) = (ImmutableArray.CreateBuilder<int>(), new List<RowPick>(), ImmutableArray.CreateBuilder<float>());
         for (var query = 0; query < search.Queries.Count; query++)
         {
-            var hits = new Dictionary<PrimaryKey, (float Score, RowPick Pick)>();
+            var hits = new Dictionary<RowId, (float Score, RowPick Pick)>();
             for (var source = 0; source < found.Length; source++)
             {
                 var result = found[source];
                 for (var end = at[source] + result.Counts[query]; at[source] < end; at[source]++)
                 {
-                    var (row, key) = (at[source], RowBatch.KeyOf(result.Keys, at[source]));
-                    if (!hits.ContainsKey(key))
+                    var (row, id) = (at[source], result.IdAt(at[source]));
+                    if (!hits.ContainsKey(id))
                     {
-                        hits.Add(key, (Score(result, key, row), new RowPick(source, row)));
+                        hits.Add(id, (Score(result, id, row), new RowPick(source, row)));
                     }
                 }
             }
@@ -86,11 +85,11 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
 
         return ResultReducer.Pick(found, counts.ToImmutable(), picks) with { Scores = scores.ToImmutable() };
 
-        float Score(SearchResult result, PrimaryKey key, int row)
+        float Score(SearchResult result, RowId id, int row)
         {
             ct.ThrowIfCancellationRequested();
-            var values = boosts.Functions.Where((_, i) => passing[i].Contains(key))
-                .Select(b => b.ValueOf(result.Columns, key, row, found[0].Snapshot.Value)).ToList();
+            var values = boosts.Functions.Where((_, i) => passing[i].Contains(id))
+                .Select(b => b.ValueOf(result.Columns, id.Key, row, found[0].Snapshot.Value)).ToList();
             return boosts.Score(result.Scores[row], values);
         }
     }

@@ -2,13 +2,12 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
-using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Search;
 
-/// <summary>Makes one ranking of the hits of several searches: by key, or by the best groups of them.</summary>
+/// <summary>Makes one ranking of the hits of several searches: by row, or by the best groups of them.</summary>
 /// <param name="reranker">What a hit of a search is worth.</param>
 /// <param name="grouping">Null = every hit by itself.</param>
 /// <param name="groupScorer">What a group is worth of its rows: the <c>max</c> (also when null), <c>sum</c> or <c>avg</c>.</param>
@@ -33,7 +32,7 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
         var scores = ImmutableArray.CreateBuilder<float>();
         var counts = ImmutableArray.CreateBuilder<int>(queries);
         var sign = reranker.PrefersSmall(metrics) ? -1 : 1;
-        var candidates = new Dictionary<PrimaryKey, Candidate>(results.Sum(r => r.Counts[0]));
+        var candidates = new Dictionary<RowId, Candidate>(results.Sum(r => r.Counts[0]));
         for (var query = 0; query < queries; query++)
         {
             candidates.Clear();
@@ -43,10 +42,10 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
                 var (result, count, rank) = (results[search], results[search].Counts[query], 0);
                 foreach (var row in ByScore(result, at[search], count, metrics[search]))
                 {
-                    var key = RowBatch.KeyOf(result.Keys, row);
+                    var id = result.IdAt(row);
                     var share = sign * reranker.Share(search, ++rank, result.Scores[row], metrics);
-                    ref var candidate = ref CollectionsMarshal.GetValueRefOrAddDefault(candidates, key, out _);
-                    candidate ??= new Candidate(key, new RowPick(search, row));
+                    ref var candidate = ref CollectionsMarshal.GetValueRefOrAddDefault(candidates, id, out _);
+                    candidate ??= new Candidate(id, new RowPick(search, row));
                     candidate.Score = candidate.Shares++ == 0 ? share : reranker.Join(candidate.Score, share);
                 }
 
@@ -55,7 +54,7 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
 
             var ranked = candidates.Values.ToList();
             ranked.ForEach(c => c.Score = reranker.Score(c.Score, c.Shares, results[c.Pick.Source], c.Pick.Row));
-            ranked.Sort((a, b) => b.Score.CompareTo(a.Score) is not 0 and var order ? order : a.Key.CompareTo(b.Key));
+            ranked.Sort((a, b) => b.Score.CompareTo(a.Score) is not 0 and var order ? order : a.Id.CompareTo(b.Id));
             var before = picks.Count;
             foreach (var candidate in grouping is null
                 ? ranked.Skip(offset).Take(limit)
@@ -88,11 +87,11 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
             .OrderByDescending(g => _scoreOfGroup(g.Select(r => r.Score)));
     }
 
-    /// <summary>A key that at least one search found.</summary>
+    /// <summary>A row that at least one search found.</summary>
     /// <param name="pick">Its row in the first of those searches.</param>
-    private sealed class Candidate(PrimaryKey key, RowPick pick)
+    private sealed class Candidate(RowId id, RowPick pick)
     {
-        public PrimaryKey Key => key;
+        public RowId Id => id;
         public RowPick Pick => pick;
         public int Shares { get; set; }
         public double Score { get; set; }

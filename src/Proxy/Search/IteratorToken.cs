@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Text;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
@@ -13,7 +14,7 @@ namespace MiniMilvus.Proxy.Search;
 //
 //   always:               version u8, timestamp u64, metric u8
 //   with BM25:            k1 f64, b f64, tokens f64, documents, terms, and the document frequency of each term
-//   after the first hit:  score f32, kind of key u8, integer key i64, and to the end the UTF-8 of a string key
+//   after the first hit:  score f32, flags u8, partition i64 if flagged, integer key i64, and to the end the UTF-8 of a string key
 
 /// <summary>The whole state of a search iterator, so that any proxy can serve its next page.</summary>
 /// <param name="At">The timestamp of the first page.</param>
@@ -23,7 +24,7 @@ namespace MiniMilvus.Proxy.Search;
 internal sealed record IteratorToken(Timestamp At, MetricType Metric, CorpusStatistics? Statistics, SearchPlace? After)
 {
     private const byte Version = 3;
-    private const byte NoKey = 0, NumberKey = 1, TextKey = 2;
+    private const byte NoKey = 0, NumberKey = 1, TextKey = 2, HasPartition = 4;
 
     public string Encode()
     {
@@ -38,10 +39,16 @@ internal sealed record IteratorToken(Timestamp At, MetricType Metric, CorpusStat
             Array.ForEach([Statistics.Documents, frequencies.Length, .. frequencies], writer.Write7BitEncodedInt64);
         }
 
-        if (After is var (score, key))
+        if (After is var (score, key, partition))
         {
             writer.Write(score);
-            writer.Write(key is null ? NoKey : key.Value.Text is null ? NumberKey : TextKey);
+            var kind = key is null ? NoKey : key.Value.Text is null ? NumberKey : TextKey;
+            writer.Write((byte)(partition is null ? kind : kind | HasPartition));
+            if (partition is not null)
+            {
+                writer.Write(partition.Value.Value);
+            }
+
             writer.Write(key?.Number ?? 0);
             writer.Write(Encoding.UTF8.GetBytes(key?.Text ?? ""));
         }
@@ -63,7 +70,7 @@ internal sealed record IteratorToken(Timestamp At, MetricType Metric, CorpusStat
             var at = new Timestamp(reader.ReadUInt64());
             var metric = (MetricType)reader.ReadByte();
             var statistics = metric == MetricType.BM25 ? ReadStatistics(reader) : null;
-            var after = reader.BaseStream.Position == bytes.Length ? (SearchPlace?)null : new(reader.ReadSingle(), ReadKey(reader));
+            var after = reader.BaseStream.Position == bytes.Length ? (SearchPlace?)null : ReadPlace(reader);
             return new(at, metric, statistics, after);
         }
         catch (Exception e) when (e is FormatException or EndOfStreamException)
@@ -90,7 +97,14 @@ internal sealed record IteratorToken(Timestamp At, MetricType Metric, CorpusStat
             : throw new FormatException();
     }
 
-    private static PrimaryKey? ReadKey(BinaryReader reader) => (reader.ReadByte(), reader.ReadInt64()) switch
+    private static SearchPlace ReadPlace(BinaryReader reader)
+    {
+        var (score, flags) = (reader.ReadSingle(), reader.ReadByte());
+        PartitionId? partition = (flags & HasPartition) == 0 ? null : new PartitionId(reader.ReadInt64());
+        return new SearchPlace(score, ReadKey(reader, flags & ~HasPartition), partition);
+    }
+
+    private static PrimaryKey? ReadKey(BinaryReader reader, int kind) => (kind, reader.ReadInt64()) switch
     {
         (NoKey, _) => null,
         (NumberKey, var number) => new PrimaryKey(number),

@@ -77,7 +77,16 @@ internal sealed class NamedQueryRows
             OutputFields = [key.Id, _field.Id],
         }, snapshot, ct);
         var (keys, vectors) = (found.Columns.First(c => c.Field == key.Id), found.Columns.First(c => c.Field == _field.Id));
-        var places = Enumerable.Range(0, keys.Count).ToDictionary(row => RowBatch.KeyOf(keys, row));
+        var places = new Dictionary<PrimaryKey, int>();
+        for (var row = 0; row < keys.Count; row++)
+        {
+            if (!places.TryAdd(RowBatch.KeyOf(keys, row), row))
+            {
+                throw MiniMilvusException.Invalid(
+                    $"search by ids: id {RowBatch.KeyOf(keys, row)} has rows in several of the searched partitions; name one of them");
+            }
+        }
+
         var missing = _keys.Where(k => !places.ContainsKey(k)).Distinct().ToList();
         if (missing.Count > 0)
         {

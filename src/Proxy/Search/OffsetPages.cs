@@ -116,12 +116,12 @@ internal sealed class OffsetPages(Retriever retriever, ProxyOptions options)
         }
 
         Identity IdentityOf(int row) => grouping is null
-            ? new Identity(RowBatch.KeyOf(found.Keys, row), found.Elements.IsEmpty ? 0 : found.Elements[row], default)
+            ? new Identity(found.IdAt(row), found.Elements.IsEmpty ? 0 : found.Elements[row], default)
             : new Identity(default, 0, grouping.Key.ValueAt(groupValues!, row));
     }
 
-    /// <summary>What must not appear twice: a key, an element of the key's vector list, or a group.</summary>
-    private readonly record struct Identity(PrimaryKey Key, int Element, FilterValue Group);
+    /// <summary>What must not appear twice: a row, an element of the row's vector list, or a group.</summary>
+    private readonly record struct Identity(RowId Row, int Element, FilterValue Group);
 
     /// <summary>A row, or the adjacent rows of a group, in the result of a stage.</summary>
     private sealed record Entry(Identity Identity, float Score, int Stage, int FirstRow, int Rows);

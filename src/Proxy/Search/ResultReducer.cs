@@ -9,7 +9,7 @@ using MiniMilvus.Proxy.Reading;
 namespace MiniMilvus.Proxy.Search;
 
 /// <summary>
-/// Merges the hits of several query nodes. For each query it orders them best first, breaks ties by primary key, keeps each key (or list
+/// Merges the hits of several query nodes. For each query it orders them best first, breaks ties by primary key, keeps each row (or list
 /// element) once (Q5), and applies the limit.
 /// </summary>
 internal static class ResultReducer
@@ -29,7 +29,7 @@ internal static class ResultReducer
         var sources = results.Select(r => new Source(r, queries)).ToArray();
         var picks = new List<RowPick>();
         var counts = ImmutableArray.CreateBuilder<int>(queries);
-        var seen = new HashSet<(PrimaryKey Key, int Element)>();
+        var seen = new HashSet<(RowId Row, int Element)>();
         for (var query = 0; query < queries; query++)
         {
             seen.Clear();
@@ -38,7 +38,7 @@ internal static class ResultReducer
             {
                 var source = sources[pick.Source];
                 source.Next[query]++;
-                if (seen.Add((RowBatch.KeyOf(source.Result.Keys, pick.Row), ElementOf(source.Result, pick.Row))))
+                if (seen.Add((source.Result.IdAt(pick.Row), ElementOf(source.Result, pick.Row))))
                 {
                     picks.Add(pick);
                 }

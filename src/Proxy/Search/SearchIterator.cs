@@ -1,7 +1,6 @@
 using System.Globalization;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
-using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Reading;
@@ -116,12 +115,18 @@ internal sealed class SearchIterator
     public SearchIteratorV2Results Next(SearchResult page, MetricType metric)
     {
         var last = page.Scores.Length - 1;
-        var after = last < 0 ? _after : new SearchPlace(page.Scores[last], _isWholeScores ? null : RowBatch.KeyOf(page.Keys, last));
+        var after = last < 0 ? _after : PlaceOf(page, last);
         // Go's client refuses a token that is not the first.
         var token = _token is null
             ? new(page.Snapshot, metric, _statistics, after)
             : _isWholeScores ? _token : _token with { After = after };
         return new SearchIteratorV2Results { Token = token.Encode(), LastBound = after?.Score ?? 0 };
+    }
+
+    private SearchPlace PlaceOf(SearchResult page, int row)
+    {
+        var (key, partition) = page.IdAt(row);
+        return _isWholeScores ? new(page.Scores[row], null) : new(page.Scores[row], key, partition == default ? null : partition);
     }
 
     /// <summary>The metrics that a new index on the field can switch between have the same family.</summary>

@@ -9,6 +9,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Errors;
+using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
 using SearchRequest = MiniMilvus.Core.Query.SearchRequest;
 
@@ -99,7 +100,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         QueryCount = search.Queries.Count,
         ByteQueries = search.Queries.Bytes,
         Where = search.Filter,
-        OutputFields = search.Fields,
+        OutputFields = Retriever.WithPartition(search.Collection, search.Fields),
         SchemaVersion = search.Collection.Schema.Version,
         Point = at,
         Options = search.Plan.Options,

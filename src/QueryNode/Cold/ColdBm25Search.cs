@@ -83,7 +83,8 @@ internal sealed class ColdBm25Search(ColdRead read, ColdPart part, ColdPostingsF
             {
                 var at = Array.BinarySearch(rows, row);
                 var tick = new Timestamp((ulong)((ScalarColumn<long>)columns[1]).Values.Span[at]);
-                top.Offer(new Hit(new FoundRow(part.Stored.Id, row, RowBatch.KeyOf(columns[0], at), tick), score));
+                var found = new FoundRow(part.Stored.Id, row, RowBatch.KeyOf(columns[0], at), tick, part.Stored.Record.Partition.Whole);
+                top.Offer(new Hit(found, score));
             }
 
             hits.Add(query.Key, top);

@@ -221,6 +221,6 @@ internal sealed class ColdIndexSearch
     {
         public float Distance { get; set; }
 
-        public FoundRow Location => new(Target.Part.Stored.Id, Row, default, default);
+        public FoundRow Location => new(Target.Part.Stored.Id, Row, default, default, Target.Part.Stored.Record.Partition.Whole);
     }
 }

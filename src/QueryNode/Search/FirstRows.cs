@@ -204,10 +204,11 @@ internal sealed class FirstRows
         }
     }
 
-    /// <summary>Only rows of one key can have the same values. The newest comes first.</summary>
+    /// <summary>Only rows of one key can have the same values. They are ordered by partition, and then newest first.</summary>
     private int Compare(OrderedRow a, OrderedRow b)
     {
         var order = _order.Compare(a.Values, b.Values);
+        order = order != 0 ? order : a.Row.Partition.CompareTo(b.Row.Partition);
         return order != 0 ? order : b.Row.LogOrder.CompareTo(a.Row.LogOrder);
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Hnsw;
@@ -36,15 +37,19 @@ internal interface ISegmentSource : IDisposable
 }
 
 /// <summary>Identifies and orders a row without keeping its segment in memory.</summary>
-internal readonly record struct FoundRow(SegmentId Segment, int Row, PrimaryKey Key, Timestamp Tick)
+/// <param name="Partition">Never a part.</param>
+internal readonly record struct FoundRow(SegmentId Segment, int Row, PrimaryKey Key, Timestamp Tick, PartitionId Partition = default)
 {
+    public RowId Id => new(Key, Partition);
+
     /// <summary>
     /// Orders rows by insertion. The tick alone is not enough: the rows of one insert share a tick, and a restore combines many inserts
     /// into one.
     /// </summary>
     public (Timestamp, long, int) LogOrder => (Tick, Segment.Value, Row);
 
-    public static FoundRow Of(Segment segment, int row) => new(segment.Id, row, segment.KeyOf(row), segment.TickOf(row));
+    public static FoundRow Of(Segment segment, int row) =>
+        new(segment.Id, row, segment.KeyOf(row), segment.TickOf(row), segment.Partition.Whole);
 }
 
 /// <summary>The node-wide settings and resources that reads use.</summary>

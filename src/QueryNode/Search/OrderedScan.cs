@@ -6,9 +6,9 @@ using MiniMilvus.Core.Rows;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// Finds the first rows of a query that has an order. A key counts with its newest matching row (Q5), which may be in any segment and
-/// may sort anywhere. A round therefore selects candidates, looks up their keys, and drops those that have a newer row. Only stored
-/// duplicates of keys can make another round necessary; it continues after the last candidate.
+/// Finds the first rows of a query that has an order. In each partition, a key counts with its newest matching row (Q5), which may be in
+/// any segment and may sort anywhere. A round therefore selects candidates, looks up their keys, and drops those that have a newer row.
+/// Only stored duplicates of keys can make another round necessary; it continues after the last candidate.
 /// </summary>
 internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource segments, ReadServices node)
 {
@@ -25,7 +25,7 @@ internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource 
         for (var size = count; rows.Count < count; size = Math.Max(count, Math.Min(4 * size, RoundRowsMax)))
         {
             var candidates = await SelectAsync(size, last, ct);
-            var newest = new Dictionary<PrimaryKey, FoundRow>(candidates.Length);
+            var newest = new Dictionary<RowId, FoundRow>(candidates.Length);
             Array.ForEach(candidates, candidate => KeepNewest(newest, candidate.Row));
             var hasEveryMatch = last is null && candidates.Length < size;
             if (!hasEveryMatch)
@@ -33,7 +33,7 @@ internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource 
                 await FindNewerRowsAsync(newest, ct);
             }
 
-            rows.AddRange(candidates.Select(c => c.Row).Where(row => newest[row.Key] == row).Take((int)(count - rows.Count)));
+            rows.AddRange(candidates.Select(c => c.Row).Where(row => newest[row.Id] == row).Take((int)(count - rows.Count)));
             if (candidates.Length < size)
             {
                 break;
@@ -45,11 +45,11 @@ internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource 
         return rows;
     }
 
-    private static void KeepNewest(Dictionary<PrimaryKey, FoundRow> newest, FoundRow row)
+    private static void KeepNewest(Dictionary<RowId, FoundRow> newest, FoundRow row)
     {
-        if (!newest.TryGetValue(row.Key, out var known) || row.LogOrder.CompareTo(known.LogOrder) > 0)
+        if (!newest.TryGetValue(row.Id, out var known) || row.LogOrder.CompareTo(known.LogOrder) > 0)
         {
-            newest[row.Key] = row;
+            newest[row.Id] = row;
         }
     }
 
@@ -76,9 +76,9 @@ internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource 
         return all.Count <= OutputColumns.FewRows ? all.Drain(ct) : await node.Pool.RunAsync(() => all.Drain(ct), ct);
     }
 
-    private Task FindNewerRowsAsync(Dictionary<PrimaryKey, FoundRow> newest, CancellationToken ct)
+    private Task FindNewerRowsAsync(Dictionary<RowId, FoundRow> newest, CancellationToken ct)
     {
-        ImmutableArray<PrimaryKey> keys = [.. newest.Keys];
+        ImmutableArray<PrimaryKey> keys = [.. newest.Keys.Select(id => id.Key).Distinct()];
         var known = newest.Values.Select(row => new RowAddress(row.Segment, row.Row)).ToHashSet();
         return segments.VisitAsync(keys, (part, token) => part.RunAsync(node.Pool, isShort: false, () =>
         {

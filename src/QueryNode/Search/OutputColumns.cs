@@ -148,6 +148,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         id == FieldId.Timestamp ? row => (long)row.Tick.Value
         : id == RowAddress.SegmentField ? row => row.Segment.Value
         : id == RowAddress.RowField ? row => row.Row
+        : id == RowId.PartitionField ? row => row.Partition.Value
         : null;
 
     private Column ColumnOf(FieldId id, List<FoundRow> rows, Func<FoundRow, RowRun> runOf)

@@ -116,8 +116,8 @@ internal sealed class SearchJobs(
     }
 
     /// <summary>
-    /// Finds the hits after an iterator's last page. A key can have several rows, so a second pass finds each key's best row and drops the
-    /// key if that row was on an earlier page (Q5).
+    /// Finds the hits after an iterator's last page. A key can have several rows, so a second pass finds the best one in each partition and
+    /// drops the hit if that row was on an earlier page (Q5).
     /// </summary>
     private async Task<HitCollector> CollectAfterAsync(SearchRequest search, CancellationToken ct)
     {
@@ -126,18 +126,31 @@ internal sealed class SearchJobs(
         for (var round = search; ;)
         {
             var next = await CollectAsync(round, keys: null, ct);
-            ImmutableArray<PrimaryKey> keys = [.. next[0].Select(hit => hit.Row.Key)];
-            var best = await CollectAsync(round with { Options = round.Options with { After = null } }, keys, ct);
-            best[0].ForEach(page.Offer);
+            (await FindBestAsync(round, next[0], ct)).ForEach(page.Offer);
             result.Add(next.Cost);
-            if (keys.Length < round.TopK || page.Sorted().Count == search.TopK)
+            if (next[0].Count < round.TopK || page.Sorted().Count == search.TopK)
             {
                 result.Add(0, page);
                 return result;
             }
 
-            var last = new SearchPlace(next[0][^1].Score, keys[^1]);
-            round = round with { TopK = 2 * round.TopK, Options = round.Options with { After = last } };
+            round = round with { TopK = 2 * round.TopK, Options = round.Options with { After = next[0][^1].Place } };
+        }
+    }
+
+    /// <summary>For each hit, the best row of its key in its partition. The key's rows in other partitions compete for the top k.</summary>
+    private async Task<List<Hit>> FindBestAsync(SearchRequest search, List<Hit> hits, CancellationToken ct)
+    {
+        var wanted = hits.Select(hit => hit.Row.Id).ToHashSet();
+        ImmutableArray<PrimaryKey> keys = [.. hits.Select(hit => hit.Row.Key).Distinct()];
+        for (var round = search with { Options = search.Options with { After = null } }; ; round = round with { TopK = 2 * round.TopK })
+        {
+            var found = (await CollectAsync(round, keys, ct))[0];
+            var best = found.FindAll(hit => wanted.Contains(hit.Row.Id));
+            if (best.Count >= hits.Count || found.Count < round.TopK)
+            {
+                return best;
+            }
         }
     }
 

@@ -9,9 +9,9 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// Runs a scalar query: orders the rows by primary key, keeps the newest row of each key, and applies the offset and limit. If the filter
-/// lists a few primary keys, they are looked up directly. Otherwise the segments are merged in key order, from the filter's lower
-/// bound up to the limit. <see cref="OrderedScan"/> finds the rows of a query that has another order.
+/// Runs a scalar query: orders the rows by primary key, keeps the newest row of each key in each partition, and applies the offset and
+/// limit. If the filter lists a few primary keys, they are looked up directly. Otherwise the segments are merged in key order, from the
+/// filter's lower bound up to the limit. <see cref="OrderedScan"/> finds the rows of a query that has another order.
 /// </summary>
 internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, ISegmentSource segments, ReadServices node)
 {
@@ -25,7 +25,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
     private const int BitmapRowsPerKey = 256;
 
     /// <summary>A <see cref="FoundRow"/>, and its share of the unused capacity of a list.</summary>
-    private const int FoundRowBytes = 48;
+    private const int FoundRowBytes = 56;
 
     private readonly ImmutableArray<PrimaryKey>? _keys = FewKeysOf(view);
     private readonly bool _isOnlyKeys = view.Filter is not AndFilter;
@@ -51,6 +51,11 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         var rows = await (request.Order is { } order
             ? new OrderedScan(order, view, segments, node).FindAsync(_keyLimit, ct)
             : FindInKeyOrderAsync(ct));
+        if (request.PageBytes == 0 && rows.Count > _keyLimit)
+        {
+            rows.RemoveRange((int)_keyLimit, rows.Count - (int)_keyLimit); // Partitions share some of the keys.
+        }
+
         if (rows.Count > node.Options.RetrieveRowsMax)
         {
             throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
@@ -103,7 +108,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         return _isOnlyKeys ? rows.FindAll(row => segment.TickOf(row) > part.Expired) : part.FindMatches(segment, rows, ct);
     }
 
-    /// <summary>Returns the smallest <see cref="_keyLimit"/> keys, each with its newest row or, in a paged scan, all its rows.</summary>
+    /// <summary>Returns the smallest <see cref="_keyLimit"/> keys, with the rows that <see cref="KeepSmallestKeys"/> keeps.</summary>
     private List<FoundRow> Scan(ReadView part, CancellationToken ct)
     {
         var cursors = new PriorityQueue<KeyCursor, EncodedKey>(OpenCursors(part, ct).Where(c => c.MoveNext()).Select(c => (c, c.Key)));
@@ -125,9 +130,9 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
                 {
                     found.Add(row);
                 }
-                else if (row.LogOrder.CompareTo(found[^1].LogOrder) > 0)
+                else
                 {
-                    found[^1] = row;
+                    AddRowOfLastKey(found, row);
                 }
             }
 
@@ -137,6 +142,20 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         part.Profile?.AddSearchedRows(visited);
         ct.ThrowIfCancellationRequested();
         return found;
+    }
+
+    /// <summary>Keeps the rows of the key in the order of their partitions, and in each only the newest.</summary>
+    private static void AddRowOfLastKey(List<FoundRow> found, FoundRow row)
+    {
+        var before = found.FindLastIndex(other => other.Id.CompareTo(row.Id) <= 0);
+        if (before < 0 || found[before].Id != row.Id)
+        {
+            found.Insert(before + 1, row);
+        }
+        else if (row.LogOrder.CompareTo(found[before].LogOrder) > 0)
+        {
+            found[before] = row;
+        }
     }
 
     private IEnumerable<KeyCursor> OpenCursors(ReadView part, CancellationToken ct)
@@ -173,17 +192,22 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
     internal static bool IsKeyOrderCheaper(long visible, int rows, long keyLimit) =>
         rows * Math.Min(keyLimit, visible) < SortCostFactor * visible * visible;
 
-    /// <summary>Sorts the rows and keeps the smallest keys, each with its newest row or, in a paged scan, with all its rows.</summary>
+    /// <summary>Sorts the rows and keeps the smallest keys, with the newest row of each partition or, in a paged scan, all rows.</summary>
     /// <returns>The number of keys kept.</returns>
     private int KeepSmallestKeys(List<FoundRow> found)
     {
-        found.Sort(static (a, b) => a.Key.CompareTo(b.Key) is not 0 and var byKey ? byKey : a.LogOrder.CompareTo(b.LogOrder));
+        var isPaged = request.PageBytes > 0;
+        found.Sort((a, b) =>
+        {
+            var order = isPaged ? a.Key.CompareTo(b.Key) : a.Id.CompareTo(b.Id);
+            return order != 0 ? order : a.LogOrder.CompareTo(b.LogOrder);
+        });
         var (kept, keys) = (0, 0);
         for (var i = 0; i < found.Count && keys < _keyLimit; i++)
         {
-            var isNewest = i + 1 == found.Count || found[i].Key != found[i + 1].Key;
-            keys += isNewest ? 1 : 0;
-            if (isNewest || request.PageBytes > 0)
+            var isLastOfKey = i + 1 == found.Count || found[i].Key != found[i + 1].Key;
+            keys += isLastOfKey ? 1 : 0;
+            if (isLastOfKey || isPaged || found[i].Partition != found[i + 1].Partition)
             {
                 found[kept++] = found[i];
             }

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Query;
-using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.QueryNode.Search;
@@ -10,12 +9,12 @@ namespace MiniMilvus.QueryNode.Search;
 /// <param name="Element">In a search by element, the position of the vector in the row's list.</param>
 internal readonly record struct Hit(FoundRow Row, float Score, int Element = 0)
 {
-    public SearchPlace Place => new(Score, Row.Key);
+    public SearchPlace Place => new(Score, Row.Key, Row.Partition);
 }
 
 /// <summary>
 /// The best k hits of one query. Every kind of search passes its hits through this class, which alone applies range bounds and the page
-/// cursor, breaks ties and removes duplicate keys (Q5). The result does not depend on the order in which hits are offered. Not thread-safe.
+/// cursor, breaks ties and removes duplicate rows (Q5). The result does not depend on the order in which hits are offered. Not thread-safe.
 /// </summary>
 /// <param name="threshold">The k-th best score, if k hits are already known elsewhere.</param>
 internal sealed class TopHits(SearchRequest request, ScoreCeiling ceiling, float? threshold = null) : IComparer<Hit>
@@ -68,7 +67,14 @@ internal sealed class TopHits(SearchRequest request, ScoreCeiling ceiling, float
         }
 
         var order = Compare(place.Score, after.Score);
-        return order != 0 ? order < 0 : after.Key is not { } last || place.Key?.CompareTo(last) <= 0;
+        if (order != 0 || after.Key is not { } last)
+        {
+            return order <= 0;
+        }
+
+        return place.Key == last
+            ? after.Partition is not { } partition || place.Partition?.CompareTo(partition) <= 0
+            : place.Key?.CompareTo(last) < 0;
     }
 
     public void Offer(Hit hit)
@@ -120,7 +126,7 @@ internal sealed class TopHits(SearchRequest request, ScoreCeiling ceiling, float
     }
 
     /// <summary>
-    /// The hits so far, best first. Only the best hit of each key is kept or, in a search by element, of each key and element.
+    /// The hits so far, best first. Only the best hit of each key in a partition is kept, in a search by element one for each element.
     /// </summary>
     public List<Hit> Sorted()
     {
@@ -138,11 +144,11 @@ internal sealed class TopHits(SearchRequest request, ScoreCeiling ceiling, float
         return _hits;
     }
 
-    /// <summary>Orders by score, then by key, then newest row first, then by element.</summary>
+    /// <summary>Orders by score, then by key and partition, then newest row first, then by element.</summary>
     public int Compare(Hit a, Hit b)
     {
         var order = Compare(a.Score, b.Score);
-        order = order != 0 ? order : a.Row.Key.CompareTo(b.Row.Key);
+        order = order != 0 ? order : a.Row.Id.CompareTo(b.Row.Id);
         order = order != 0 ? order : b.Row.LogOrder.CompareTo(a.Row.LogOrder);
         return order != 0 ? order : a.Element.CompareTo(b.Element);
     }
@@ -178,7 +184,7 @@ internal sealed class TopHits(SearchRequest request, ScoreCeiling ceiling, float
         var hits = CollectionsMarshal.AsSpan(_hits);
         for (var i = 0; i < hits.Length; i++)
         {
-            if (hits[i].Row.Key == hit.Row.Key && hits[i].Element == hit.Element)
+            if (hits[i].Row.Id == hit.Row.Id && hits[i].Element == hit.Element)
             {
                 return i;
             }
@@ -187,15 +193,15 @@ internal sealed class TopHits(SearchRequest request, ScoreCeiling ceiling, float
         return null;
     }
 
-    /// <summary>Keeps the first k hits that differ in key or element.</summary>
+    /// <summary>Keeps the first k hits that differ in key, partition or element.</summary>
     private void KeepDistinct()
     {
         var hits = CollectionsMarshal.AsSpan(_hits);
         var (kept, keptMax) = (0, Math.Min(hits.Length, _k));
-        var seen = new HashSet<(PrimaryKey, int)>(keptMax);
+        var seen = new HashSet<(RowId, int)>(keptMax);
         for (var i = 0; i < hits.Length && kept < keptMax; i++)
         {
-            if (seen.Add((hits[i].Row.Key, hits[i].Element)))
+            if (seen.Add((hits[i].Row.Id, hits[i].Element)))
             {
                 hits[kept++] = hits[i];
             }

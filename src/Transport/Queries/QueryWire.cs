@@ -54,6 +54,11 @@ internal static class QueryWire
             {
                 wire.AfterNumber = key.Number;
             }
+
+            if (after.Partition is { } partition)
+            {
+                wire.AfterPartition = partition.Value;
+            }
         }
 
         return wire;
@@ -91,7 +96,8 @@ internal static class QueryWire
         IsByElement = r.IsByElement,
         After = r.HasAfterScore
             ? new SearchPlace(
-                r.AfterScore, r.HasAfterText ? new PrimaryKey(r.AfterText) : r.HasAfterNumber ? new PrimaryKey(r.AfterNumber) : null)
+                r.AfterScore, r.HasAfterText ? new PrimaryKey(r.AfterText) : r.HasAfterNumber ? new PrimaryKey(r.AfterNumber) : null,
+                r.HasAfterPartition ? new PartitionId(r.AfterPartition) : null)
             : null,
     };
 
@@ -233,14 +239,14 @@ internal static class QueryWire
         return new ReadPoint(new Timestamp(guarantee), new ReadCut(confirmed)) { IsExact = isExact };
     }
 
-    private static ByteString Encode(Column column)
+    public static ByteString Encode(Column column)
     {
         var bytes = new ArrayBufferWriter<byte>((int)ColumnCodec.EncodedBytes(column));
         ColumnCodec.Encode(column, bytes);
         return UnsafeByteOperations.UnsafeWrap(bytes.WrittenMemory);
     }
 
-    private static Column Decode(ByteString bytes)
+    public static Column Decode(ByteString bytes)
     {
         var memory = bytes.Memory;
         return ColumnCodec.Decode(ref memory);

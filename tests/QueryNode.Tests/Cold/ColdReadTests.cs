@@ -73,16 +73,17 @@ public sealed class ColdReadTests
     {
         await using var world = await FilledAsync();
         await using var lazy = await LazyNode.StartAsync(world, LazyNode.AlwaysCold);
-        var (after, pages, seen) = ((SearchPlace?)null, 0, new HashSet<PrimaryKey>());
+        var (after, pages, seen) = ((SearchPlace?)null, 0, new HashSet<RowId>());
         do
         {
             var options = new SearchOptions { IsPage = true, After = after, User = $"{pages}" }; // A new user finds no cached hits.
             Task<SearchResult> AskAsync(QueryNodeRole node) => world.SearchAsync(50, World.VectorOf(1), 20, filter,
-                r => (metric == MetricType.L2 ? r : Sparse(r, metric)) with { Options = options }, node);
+                r => (metric == MetricType.L2 ? r : Sparse(r, metric)) with { Options = options, OutputFields = [RowId.PartitionField] }, node);
             var page = await AskAsync(world.Node);
             AssertSame(page, await AskAsync(lazy.Node));
-            Assert.All(Enumerable.Range(0, page.Scores.Length), i => Assert.True(seen.Add(RowBatch.KeyOf(page.Keys, i)), "repeated key"));
-            after = page.Scores.IsEmpty ? null : new SearchPlace(page.Scores[^1], RowBatch.KeyOf(page.Keys, page.Keys.Count - 1));
+            Assert.All(Enumerable.Range(0, page.Scores.Length), i => Assert.True(seen.Add(page.IdAt(i)), "repeated key"));
+            var last = page.Scores.Length - 1;
+            after = last < 0 ? null : new SearchPlace(page.Scores[last], page.IdAt(last).Key, page.IdAt(last).Partition);
             pages++;
         }
         while (after is not null);

@@ -146,7 +146,10 @@ internal static class Cases
     }
 
     public static SearchRequest NextPage(SearchRequest request, ScoredRow last) =>
-        request with { Options = request.Options with { After = new SearchPlace(last.Score, new PrimaryKey(last.Row.Key)) } };
+        request with
+        {
+            Options = request.Options with { After = new(last.Score, new PrimaryKey(last.Row.Key), Dataset.PartitionOf(last.Row.Segment)) },
+        };
 
     public static float[] QueryOf(SearchRequest request, int query) =>
         Dataset.VectorOf(request.VectorField, 1000 + (4 * query) + (request.Options.IsByElement ? 1 : 3));

@@ -12,6 +12,8 @@ namespace MiniMilvus.QueryNode.Tests.Differential;
 /// <param name="Vectors">Every kind of vector as plain floats. Null vectors are absent.</param>
 internal sealed record Row(int Serial, long Key, int Segment, int Second, Dictionary<FieldId, float[]> Vectors)
 {
+    public (long Key, long Partition) Id => (Key, Dataset.PartitionOf(Segment).Value);
+
     public int? Age => Serial % 10 == 9 ? null : Serial * 7 % 100;
     public string Color => Serial % 3 == 0 ? "red" : "blue";
     /// <summary>The JSON of a dynamic key of mixed types, or null if the key is missing.</summary>

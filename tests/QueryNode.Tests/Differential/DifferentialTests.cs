@@ -54,8 +54,9 @@ public sealed class DifferentialTests
         {
             var result = await scenario.SearchAsync(Cases.LeastEffort(request));
             var (found, most) = (World.Keys(result.Keys).Zip(result.Scores).ToList(), scenario.Reference.Search(request, 0).Count);
-            var ranked = scenario.Reference.Rank(request, 0).Select(h => (h.Row.Key, h.Score));
-            AssertEqual(ranked.Intersect(found).DistinctBy(h => h.Item1), found);
+            var unmatched = found.ToList();
+            var ranked = scenario.Reference.Rank(request, 0).Where(h => found.Contains((h.Row.Key, h.Score))).DistinctBy(h => h.Row.Id);
+            AssertEqual(ranked.Select(h => (h.Row.Key, h.Score)).Where(unmatched.Remove).ToList(), found);
             Assert.InRange(found.Count, request.Options.Radius is null ? most : 1, most);
         }
     }

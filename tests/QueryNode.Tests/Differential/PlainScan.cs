@@ -15,13 +15,14 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
 
     public List<ScoredRow> Search(SearchRequest request, int query) =>
     [
-        .. Rank(request, query).DistinctBy(h => (h.Row.Key, h.Element))
+        .. Rank(request, query).DistinctBy(h => (h.Row.Id, h.Element))
             .Where(h => request.Options.After is not { } after || Sign(request) * h.Score > Sign(request) * after.Score
-                || (h.Score == after.Score && h.Row.Key > after.Key?.Number))
+                || (h.Score == after.Score && after.Key is { } key
+                    && h.Row.Id.CompareTo((key.Number, after.Partition?.Value ?? long.MaxValue)) > 0))
             .Take(request.TopK),
     ];
 
-    /// <summary>Every row in range, best first. Ties go to the smaller key, and then to the newer row (Q5).</summary>
+    /// <summary>Every row in range, best first. Ties go to the smaller key and partition, and then to the newer row (Q5).</summary>
     public IEnumerable<ScoredRow> Rank(SearchRequest request, int query)
     {
         var (field, sign) = (request.VectorField, Sign(request));
@@ -38,7 +39,7 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
             .Where(h => h.Score > 0 || (field != Dataset.Sparse && field != Dataset.Terms))
             .Where(h => request.Options.Radius is null || sign * h.Score < sign * request.Options.Radius)
             .Where(h => request.Options.RangeFilter is null || sign * h.Score >= sign * request.Options.RangeFilter)
-            .OrderBy(h => sign * h.Score).ThenBy(h => h.Row.Key).ThenByDescending(h => h.Row.Serial);
+            .OrderBy(h => sign * h.Score).ThenBy(h => h.Row.Id).ThenByDescending(h => h.Row.Serial);
     }
 
     /// <summary>The rows that are returned or counted.</summary>
@@ -47,7 +48,7 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
         const int rowBytes = 12; // The size that a node assumes for a row without vectors or texts.
         var rows = Live(request.Channels, request.Partitions, request.IgnoreGrowing, request.Point)
             .Where(Cases.MeaningOf(request.Where));
-        var sorted = rows.GroupBy(r => r.Key).OrderBy(_ => 0);
+        var sorted = rows.GroupBy(r => request.PageBytes == 0 ? r.Id : (r.Key, 0)).OrderBy(_ => 0);
         foreach (var (field, isDescending, nullsFirst) in request.Order?.Terms ?? [])
         {
             sorted = sorted.ThenBy(key => (RankOf(key.Last(), field) is null) != nullsFirst)
