@@ -15,6 +15,9 @@ public static class IdempotencyHeaders
     /// <summary>The value of <see cref="SentAfter"/> if no earlier attempt can have been applied.</summary>
     public const string FirstAttempt = "first";
 
+    /// <summary>Like <see cref="FirstAttempt"/>, for a key that other requests may share. It is recorded, but not looked up.</summary>
+    public const string Original = "original";
+
     /// <summary>Present in the <c>extra_info</c> of AllocTimestamp's status if every process of the server deduplicates writes.</summary>
     public const string Supported = "minimilvus-idempotency";
 }

@@ -1,6 +1,7 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Figures;
@@ -17,7 +18,7 @@ public sealed record ProxyDependencies(
     ICoordinator Coordinator,
     CatalogView Catalog,
     AccessControl Access,
-    IStreamingClient Streaming,
+    IWriteClient Streaming,
     IQueryRouter QueryNodes,
     IObjectStore Files,
     TimeProvider Time,
@@ -30,6 +31,12 @@ public sealed record ProxyDependencies(
 
     /// <summary>Reads the deployment's random id, which keeps its generated keys apart from those of others.</summary>
     public required Func<CancellationToken, ValueTask<string?>> ReadDeploymentId { get; init; }
+
+    /// <summary>For the unflushed keys of a collection that is not loaded. It must be able to start anywhere.</summary>
+    public required ILogReader Log { get; init; }
+
+    /// <summary>Where calls reserve what they hold.</summary>
+    public MessageRoom Room { get; init; } = MessageRoom.Unbounded;
 
     /// <summary>Null = imports are refused.</summary>
     public ImportPlace? Imports { get; init; }

@@ -22,20 +22,24 @@ internal static class ProxyServices
         var catalog = new Catalog(coordinator, given.Catalog, options, time);
         var floors = new ReadFloors(given.Catalog);
         var reader = new QueryFanOut(given.QueryNodes, given.Streaming, floors, options, time, given.Loggers.CreateLogger<QueryFanOut>());
-        var streaming = new RecordingStreamingClient(given.Streaming, reader.RecordWrite);
+        var streaming = given.Streaming;
         var timestamps = new ReadTimestampResolver(coordinator, reader, floors, options, time);
         var retriever = new Retriever(reader);
         var planner = new SearchPlanner(options);
         var searcher = new Searcher(reader, metrics, given.Stations);
         var grouped = new GroupedSearcher(searcher, options);
         var rowRouter = CreateRouter(given);
-        var writer = new ShardWriter(streaming, catalog, options, time);
-        var optimisticWriter = new OptimisticWriter(streaming, writer, catalog, time);
+        var runner = new WriteRunner(streaming, catalog, coordinator, given.Room, reader.RecordWrite, options, time);
         var keyReader = new KeyReader(retriever);
         var catalogGuard = new CatalogGuard(given.Catalog, options, time);
-        var guard = new KeyGuard(streaming, given.Catalog, timestamps, keyReader, rowRouter, given.Files, options, time);
-        var matcher = new FilterMatcher(catalog, timestamps, retriever, keyReader, options);
-        var (keys, locks) = (new KeyGenerator(coordinator, given.ReadDeploymentId), new RowLocks(options, time));
+        var plans = new PlanServices(
+            catalog,
+            rowRouter,
+            new KeyGuard(streaming, given.Catalog, timestamps, keyReader, given.Files, given.Log, options, time),
+            new KeyGenerator(coordinator, given.ReadDeploymentId),
+            new FilterMatcher(catalog, timestamps, retriever, keyReader, rowRouter, given.Room, options),
+            timestamps, retriever, streaming, given.Stations, options);
+        var locks = new RowLocks(options, time);
         var schemas = new SchemaValidator(options);
         var properties = new PropertyRules(given.Loggers.CreateLogger<PropertyRules>());
         var changes = new AccessChanges(catalog, given.Access, coordinator);
@@ -61,12 +65,8 @@ internal static class ProxyServices
             new FiguresHandler(catalog, new CollectionTable(given.AskOpenShards, options, time)),
             new SegmentHandler(catalog, given.QueryNodes),
             new ResourceGroupHandler(catalog, schemas),
-            new InsertHandler(
-                catalog, keys, new RowValidator(options), rowRouter, writer, locks, guard,
-                new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, guard, catalog, options),
-                new Replacement(catalog, matcher, rowRouter, writer, locks, streaming, time),
-                metrics, given.Stations),
-            new DeleteHandler(catalog, coordinator, matcher, rowRouter, writer, optimisticWriter, locks, metrics),
+            new InsertHandler(plans, new RowValidator(options), runner, locks, coordinator, metrics),
+            new DeleteHandler(plans, runner, locks, coordinator, metrics),
             new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new QueryHandler(catalog, catalogGuard, timestamps, retriever, options),
@@ -92,8 +92,9 @@ internal static class ProxyServices
 
         var catalog = new Catalog(given.Coordinator, given.Catalog, given.Options, given.Time);
         var router = CreateRouter(given);
+        var runner = new WriteRunner(given.Streaming, catalog, given.Coordinator, given.Room, (_, _) => { }, given.Options, given.Time);
         var writer = new RowWriter(new RowValidator(given.Options), new KeyGenerator(given.Coordinator, given.ReadDeploymentId), router,
-            new ShardWriter(given.Streaming, catalog, given.Options, given.Time), metrics, given.Time);
+            runner, metrics, given.Time);
         return new ImportRunner(place, catalog, given.Catalog, writer, given.Streaming, given.Files, given.Options, given.Time,
             given.Loggers.CreateLogger<ImportRunner>());
     }

@@ -40,6 +40,9 @@ internal static partial class Log
     [LoggerMessage(4021, LogLevel.Warning, "pchannel {Channel}: cannot write the recovery checkpoint: {Reason}")]
     public static partial void CheckpointNotSaved(ILogger logger, PChannel channel, string reason);
 
+    [LoggerMessage(4022, LogLevel.Warning, "channel {Shard}: cannot load its keys, so writes must read rows to check them: {Reason}")]
+    public static partial void KeysNotLoaded(ILogger logger, VChannel shard, string reason);
+
     [LoggerMessage(4004, LogLevel.Warning, "pchannel {Channel}: truncation failed; retrying")]
     public static partial void TruncationFailed(ILogger logger, PChannel channel, Exception reason);
 

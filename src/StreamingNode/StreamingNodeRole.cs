@@ -13,6 +13,7 @@ using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.StreamingNode.Append;
 using MiniMilvus.StreamingNode.Checkpoint;
+using MiniMilvus.StreamingNode.Keys;
 using MiniMilvus.StreamingNode.Recovery;
 using MiniMilvus.Woodpecker;
 
@@ -64,6 +65,9 @@ public sealed class StreamingNodeRole(
     /// are rejected.
     /// </summary>
     public IObjectStore? Objects { get; init; }
+
+    /// <summary>With <see cref="Objects"/>, it lets an owner load the keys of its shards. It must be able to start anywhere.</summary>
+    public ILogReader? Reader { get; init; }
 
     /// <summary>The endpoint for appends, timetick signals and tail subscriptions.</summary>
     public IStreamingHandler Handler => _service;
@@ -303,6 +307,10 @@ public sealed class StreamingNodeRole(
                 owner.Backlog.Release(LogTruncation.LowestCheckpoint(catalog.Current, assignment.Channel, owner.Confirmed));
             }
 
+            await using var keyLoader = Objects is null || Reader is null
+                ? null
+                : new KeyLoader(owner.Keys, token => owner.SignalAsync(Timestamp.Zero, token), Objects, Reader, catalog, time, logger);
+            owner.KeyLoader = keyLoader;
             owner.Throttle.Shares = _shares;
             _service.Add(owner);
             hasOpened = true;

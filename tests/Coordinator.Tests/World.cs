@@ -108,7 +108,7 @@ internal sealed class RecordingLog : IStreamingClient
     /// <summary>Appends wait while it says so, as those to a pchannel that nobody owns.</summary>
     public Func<MessageBody, Task> Hold { get; set; } = _ => Task.CompletedTask;
 
-    public async ValueTask<AppendResult> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
+    public async ValueTask<Written> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
     {
         await Hold(messages[0]).WaitAsync(ct);
         if (IsDown)
@@ -122,7 +122,7 @@ internal sealed class RecordingLog : IStreamingClient
         }
 
         Appended.AddRange(messages.Select(m => (channel, m)));
-        return new AppendResult(new Timestamp(1), default, []);
+        return new Written(new Timestamp(1), default, []);
     }
 
     public ValueTask<Timestamp> SignalAsync(PChannel channel, Timestamp atLeast, CancellationToken ct) => new(atLeast);

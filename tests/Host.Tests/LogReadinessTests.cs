@@ -83,7 +83,7 @@ public sealed class LogReadinessTests
         public ValueTask<Timestamp> SignalAsync(PChannel channel, Timestamp atLeast, CancellationToken ct) =>
             channel.Name == "last" && LastError is { } error ? throw error : new(atLeast);
 
-        public ValueTask<AppendResult> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct) =>
+        public ValueTask<Written> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct) =>
             throw new NotSupportedException();
     }
 }

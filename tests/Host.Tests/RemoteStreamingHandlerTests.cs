@@ -76,21 +76,36 @@ public sealed class RemoteStreamingHandlerTests
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.ConfigureKestrel(k => k.Listen(IPAddress.Loopback, 0, l => l.Protocols = HttpProtocols.Http2));
-        builder.Services.AddSingleton<IStreamingHandler, ConditionEcho>().AddGrpc();
+        var owner = new ScriptedOwner();
+        builder.Services.AddSingleton<IStreamingHandler>(owner).AddGrpc();
         await using var node = builder.Build();
         node.MapGrpcService<HandlerGrpcService>();
         await node.StartAsync();
         using var connections = new Connections(shown: null);
         using var handler = new RemoteStreamingHandler(connections.Connect(node.Urls.Single()), connections.Close);
-        var delete = new DeleteBody(new CollectionId(1), PartitionId.All, new StringColumn(new FieldId(100), new[] { "key" }));
-        Assert.Equal(Timestamp.Max, (await AppendAsync(handler, delete)).Tick);
-        Assert.Equal(7UL, (await AppendAsync(handler, delete with { IfUnchangedSince = new Timestamp(7) })).Tick.Value);
+        var stale = new Stale(StaleCause.Rows, "changed");
+        owner.Ack.SetResult(stale);
+        var condition = new AppendCondition(new Timestamp(7), Against.AllWrites) { Scope = KeyScope.OtherTenants, WaitsSince = new(9) };
+        var key = new AppendKey(new WriteReceipt(5, 6, new byte[] { 1, 2 })) { SentAfter = new Timestamp(8), IsOriginal = true };
+        Assert.Equal(stale, await AppendAsync(handler, condition with { Filter = new FilterFootprint([3]) }, key));
+        Assert.Equal(condition, owner.Attempt.Condition! with { Filter = null });
+        Assert.Equal([3UL], owner.Attempt.Condition.Filter!.Terms);
+        Assert.Equal(key, owner.Attempt.Key! with { Receipt = key.Receipt });
 
-        var key = new AppendKey(new WriteReceipt(5, 6, new byte[] { 1, 2 })) { SentAfter = new Timestamp(8) };
-        var repeat = await AppendAsync(handler, delete, key);
-        Assert.Equal((8UL, key.Receipt.Key, 6UL), (repeat.Tick.Value, repeat.Earlier!.Key, repeat.Earlier.Fingerprint));
-        Assert.Equal([1, 2], repeat.Earlier.Result.ToArray());
-        Assert.Null((await AppendAsync(handler, delete, key with { IsLookup = true })).Earlier);
+        var shard = VChannel.Of(new PChannel("p_0"), new CollectionId(1), 0);
+        var repeat = await handler.FindReceiptAsync(shard, new Term(1), key, default);
+        Assert.Equal((8UL, key.Receipt.Key, 6UL), (repeat!.Tick.Value, repeat.Receipt.Key, repeat.Receipt.Fingerprint));
+        Assert.Equal([1, 2], repeat.Receipt.Result.ToArray());
+        Assert.Null(await handler.FindReceiptAsync(shard, new Term(1), key with { SentAfter = null }, default));
+
+        var (keys, tenants) = (new StringColumn(new FieldId(100), new[] { "key" }), new StringColumn(new FieldId(101), new[] { "acme" }));
+        var claim = new KeyClaim(new PartitionId(4), keys, tenants, KeyScope.OtherTenants);
+        Assert.Equal(new KeyCheck(IsFree: true, new Timestamp(4)), await handler.CheckKeysAsync(shard, new Term(1), claim, default));
+        Assert.False((await handler.CheckKeysAsync(shard, new Term(1), claim with { Tenants = null }, default)).IsFree);
+
+        var turn = new Turn(new Timestamp(9), Filter: null, TimeSpan.FromSeconds(5));
+        await handler.ReserveAsync(shard, new Term(1), turn, default);
+        Assert.Equal(turn, owner.Turn);
     }
 
     [Fact]
@@ -98,7 +113,7 @@ public sealed class RemoteStreamingHandlerTests
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.ConfigureKestrel(k => k.Listen(IPAddress.Loopback, 0, l => l.Protocols = HttpProtocols.Http2));
-        var owner = new SlowOwner();
+        var owner = new ScriptedOwner();
         builder.Services.AddSingleton<IStreamingHandler>(owner).AddGrpc();
         await using var node = builder.Build();
         node.MapGrpcService<HandlerGrpcService>();
@@ -108,36 +123,40 @@ public sealed class RemoteStreamingHandlerTests
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var append = AppendAsync(handler);
         Assert.Equal(6UL, (await handler.GetConfirmedTickAsync(new PChannel("p_0"), new Term(1), new Timestamp(7), limit.Token)).Value);
-        owner.Ack.SetResult(new AppendResult(new Timestamp(8), default, []));
+        owner.Ack.SetResult(new Written(new Timestamp(8), default, []));
         await append;
     }
 
-    private sealed class SlowOwner : IStreamingHandler
+    private sealed class ScriptedOwner : IStreamingHandler
     {
-        public TaskCompletionSource<AppendResult> Ack { get; } = new();
+        public TaskCompletionSource<AppendOutcome> Ack { get; } = new();
 
-        public ValueTask<AppendResult> AppendAsync(PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages,
-            AppendAttempt attempt, CancellationToken ct) => new(Ack.Task.WaitAsync(ct));
+        public AppendAttempt Attempt { get; private set; }
+
+        public Turn? Turn { get; private set; }
+
+        public ValueTask<AppendOutcome> AppendAsync(PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages,
+            AppendAttempt attempt, CancellationToken ct)
+        {
+            Attempt = attempt;
+            return new(Ack.Task.WaitAsync(ct));
+        }
+
+        public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct) =>
+            new(key.SentAfter is { } tick ? new Repeated(tick, key.Receipt) : null);
+
+        public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct) => new(new KeyCheck(
+            claim.ConflictWith(0, new RowOwner(claim.Partition, new PrimaryKey("other"))) == KeyScope.OtherTenants,
+            new Timestamp((ulong)claim.Partition.Value)));
+
+        public ValueTask ReserveAsync(VChannel shard, Term term, Turn turn, CancellationToken ct)
+        {
+            Turn = turn;
+            return default;
+        }
 
         public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Term term, Timestamp wanted, CancellationToken ct) =>
             new(new Timestamp(wanted.Value - 1));
-
-        public ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct) =>
-            throw new NotSupportedException();
-
-        public ValueTask<TailSubscription> SubscribeAsync(PChannel channel, Core.LogPosition from, CancellationToken ct) =>
-            throw new NotSupportedException();
-    }
-
-    /// <summary>Returns the condition of an append as its tick, and its receipt unless it is a lookup.</summary>
-    internal sealed class ConditionEcho : IStreamingHandler
-    {
-        public ValueTask<AppendResult> AppendAsync(PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages,
-            AppendAttempt attempt, CancellationToken ct) =>
-            new(new AppendResult(((DeleteBody)messages[0]).IfUnchangedSince ?? attempt.Key?.SentAfter ?? Timestamp.Max, default, [])
-            {
-                Earlier = attempt.Key is { IsLookup: false } key ? key.Receipt : null,
-            });
 
         public ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct) =>
             throw new NotSupportedException();
@@ -158,11 +177,12 @@ public sealed class RemoteStreamingHandlerTests
         }
     }
 
-    private static Task<AppendResult> AppendAsync(RemoteStreamingHandler handler, MessageBody? body = null, AppendKey? key = null)
+    private static Task<AppendOutcome> AppendAsync(
+        RemoteStreamingHandler handler, AppendCondition? condition = null, AppendKey? key = null)
     {
         var (log, collection) = (new PChannel("p_0"), new CollectionId(1));
         return handler.AppendAsync(
-            log, new Term(1), VChannel.Of(log, collection, 0), [body ?? new DropCollectionBody(collection)],
-            new AppendAttempt(new AppendId(1, 1)) { Key = key }, default).AsTask();
+            log, new Term(1), VChannel.Of(log, collection, 0), [new DropCollectionBody(collection)],
+            new AppendAttempt(new AppendId(1, 1)) { Condition = condition, Key = key }, default).AsTask();
     }
 }

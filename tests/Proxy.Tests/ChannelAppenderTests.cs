@@ -187,12 +187,12 @@ public sealed class ChannelAppenderTests
             return ValueTask.CompletedTask;
         }
 
-        public async ValueTask<AppendResult> AppendAsync(PChannel pchannel, Term term, VChannel channel,
+        public async ValueTask<AppendOutcome> AppendAsync(PChannel pchannel, Term term, VChannel channel,
             ImmutableArray<MessageBody> messages, AppendAttempt attempt, CancellationToken ct)
         {
             Attempts.Add(attempt);
             await AnswerAsync(term, ct);
-            return new AppendResult(new Timestamp(9), LogPosition.Beginning, []);
+            return new Written(new Timestamp(9), LogPosition.Beginning, []);
         }
 
         public async ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct)
@@ -200,6 +200,15 @@ public sealed class ChannelAppenderTests
             await AnswerAsync(term, ct);
             return atLeast;
         }
+
+        public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct) =>
+            throw new NotSupportedException();
+
+        public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct) =>
+            throw new NotSupportedException();
+
+        public ValueTask ReserveAsync(VChannel shard, Term term, Turn turn, CancellationToken ct) =>
+            throw new NotSupportedException();
 
         public ValueTask<TailSubscription> SubscribeAsync(PChannel channel, LogPosition from, CancellationToken ct) =>
             throw new NotSupportedException();

@@ -51,11 +51,9 @@ public sealed class ConsistencyTests
     {
         await using var world = new Harness();
         var create = Create("c");
-        create.ConsistencyLevel = ConsistencyLevel.Session;
+        create.ConsistencyLevel = ConsistencyLevel.Eventually;
         await world.LoadedAsync(create);
-        await GuaranteeOf(world, ConsistencyLevel.Strong, 1, useDefault: true);
-        var writtenElsewhere = world.Coordinator.Now();
-        Assert.Equal(writtenElsewhere, await GuaranteeOf(world, ConsistencyLevel.Strong, writtenElsewhere.Value, useDefault: true));
+        Assert.Equal(Timestamp.Eventually, await GuaranteeOf(world, ConsistencyLevel.Strong, 0, useDefault: true));
     }
 
     [Fact]

@@ -1,14 +1,11 @@
-using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Core;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using static MiniMilvus.Proxy.Tests.Wire;
 
 namespace MiniMilvus.Proxy.Tests;
 
-/// <summary>A read that names no level sees what its proxy has acknowledged (Q1). The fake node stays at the guarantee it gets.</summary>
+/// <summary>A read that names no level sees what any proxy has acknowledged (Q1). The fake node stays at the guarantee it gets.</summary>
 public sealed class DefaultReadTests
 {
     [Theory]
@@ -26,7 +23,7 @@ public sealed class DefaultReadTests
         ConsistencyLevel ofCollection, ConsistencyLevel level, ulong timestamp, bool useDefault, bool isFresh)
     {
         await using var world = await StartAsync(shards: 1, ofCollection);
-        var written = await InsertAsync(world);
+        var written = WriteElsewhere(world);
         var search = SearchOf("c", [1, 2], 3);
         (search.ConsistencyLevel, search.GuaranteeTimestamp, search.UseDefaultConsistency) = (level, timestamp, useDefault);
 
@@ -39,7 +36,7 @@ public sealed class DefaultReadTests
     public async Task Every_kind_of_read_covers_the_last_write(string kind)
     {
         await using var world = await StartAsync(shards: 2);
-        var written = await InsertAsync(world);
+        var written = WriteElsewhere(world);
         if (kind == "hybrid")
         {
             var hybrid = new HybridSearchRequest { CollectionName = "c", UseDefaultConsistency = true };
@@ -60,85 +57,22 @@ public sealed class DefaultReadTests
         }
 
         var guarantees = world.Node.Searches.Select(s => s.Point.Timestamp).Concat(world.Node.Retrieves.Select(r => r.Point.Timestamp));
-        Assert.Equal(written, guarantees.Min());
+        Assert.True(guarantees.Min() >= written);
     }
 
-    [Theory, InlineData("upsert"), InlineData("delete"), InlineData("partly applied")]
-    public async Task Every_kind_of_write_is_covered(string kind)
+    [Fact]
+    public async Task Read_stops_short_of_pending_writes()
     {
         await using var world = await StartAsync(shards: 2);
-        if (kind == "upsert")
-        {
-            Ok((await world.Service.Upsert(UpsertOf("c", 1, Longs("id", 1), Vectors("vector", 2, 1, 2)), world.Call())).Status);
-        }
-        else if (kind == "delete")
-        {
-            Ok((await world.Service.Delete(new() { CollectionName = "c", Expr = "id in [1]" }, world.Call())).Status);
-        }
-        else
-        {
-            var failing = (await world.Coordinator.FindAsync("default", "c")).Channels[0];
-            world.Log.Fate = shard => shard == failing ? MiniMilvusException.Unavailable("no owner") : null;
-            Assert.Contains("partly applied", (await world.Service.Insert(Rows("c", 1, 20), world.Call())).Status.Reason);
-        }
-
-        Assert.Equal(Assert.Single(world.Log.Appends).Tick, await SearchAsync(world));
-    }
-
-    [Fact]
-    public async Task Repeat_covers_a_first_attempt_whose_reply_was_lost()
-    {
-        await using var world = await StartAsync(shards: 1);
-        var call = world.Call();
-        call.RequestHeaders.Add(IdempotencyHeaders.Key, "k");
-        world.Log.LosesReply = _ => true;
-        Assert.NotEqual(0, (await world.Service.Insert(Rows("c", 1, 1), call)).Status.Code);
-        world.Log.LosesReply = _ => false;
-
-        Ok((await world.Service.Insert(Rows("c", 1, 1), call)).Status);
-
-        Assert.Equal(Assert.Single(world.Log.Appends).Tick, await SearchAsync(world));
-    }
-
-    [Fact]
-    public async Task First_read_covers_the_writes_from_before_the_proxy_started()
-    {
-        await using var world = new Harness();
-        await world.LoadedAsync(Create("c"));
-        var writtenEarlier = world.Coordinator.Now();
-
-        Assert.True(await SearchAsync(world) > writtenEarlier);
-    }
-
-    [Fact]
-    public async Task Read_of_one_shard_asks_no_owner_and_ignores_the_writes_of_other_collections()
-    {
-        await using var world = await StartAsync(shards: 1);
-        await world.LoadedAsync(Create("other", shards: 2));
-        var written = await InsertAsync(world);
-        Assert.Equal(written, await SearchAsync(world));
-        Ok((await world.Service.Insert(Rows("other", 1, 20), world.Call())).Status);
-
-        Assert.Equal(written, await SearchAsync(world));
-        Assert.Empty(world.Log.Signals);
-    }
-
-    [Fact]
-    public async Task Read_stops_short_of_a_pending_write_on_another_log()
-    {
-        await using var world = await StartAsync(shards: 2);
-        var confirmed = world.Coordinator.Now();
-        var written = await InsertAsync(world);
+        var confirmed = WriteElsewhere(world);
         world.Log.Confirm = (_, _) => new(confirmed);
 
         await SearchAsync(world);
 
-        var (first, writtenShard) = (world.Node.Searches[0], Assert.Single(world.Log.Appends).Channel);
-        Assert.Equal(written, first.Point.Cut.At(writtenShard, first.Point.Timestamp));
-        Assert.Equal(confirmed, Assert.Single(first.Point.Cut.Confirmed).Value);
+        Assert.Equal([confirmed, confirmed], world.Node.Searches[0].Point.Cut.Confirmed.Values);
     }
 
-    /// <summary>The proxy has read once, so that only its record of writes can raise a later read.</summary>
+    /// <summary>The proxy has read once, so it has a timestamp that is recent enough for a Bounded read.</summary>
     private static async Task<Harness> StartAsync(int shards, ConsistencyLevel level = ConsistencyLevel.Bounded)
     {
         var world = new Harness();
@@ -153,8 +87,8 @@ public sealed class DefaultReadTests
         return world;
     }
 
-    private static async Task<Timestamp> InsertAsync(Harness world) =>
-        new((await world.Service.Insert(Rows("c", 1, 1), world.Call())).Timestamp);
+    /// <summary>The tick of a write through another proxy.</summary>
+    private static Timestamp WriteElsewhere(Harness world) => world.Coordinator.Now();
 
     private static async Task<Timestamp> SearchAsync(Harness world, params (string Key, string Value)[] parameters)
     {

@@ -28,7 +28,9 @@ public sealed class ErrorReasonTests
     {
         var failure = new MiniMilvusException(kind, reason, "error");
 
-        var error = Assert.Throws<MiniMilvusException>(() => ShardWriter.Conclude([OutcomeOf(0, null), OutcomeOf(1, failure)]));
+        var progress = new WriteProgress();
+        progress.Add(WriteTo(0), default);
+        var error = progress.ErrorOf([(WriteTo(1), failure)]);
 
         var status = StatusMapper.Of(error);
         Assert.Equal((ErrorReason.PartlyApplied, code, false), (error.Reason, status.Code, status.Retriable));
@@ -40,15 +42,14 @@ public sealed class ErrorReasonTests
         var first = MiniMilvusException.Unavailable(ErrorReason.RateLimited, "first");
         var second = MiniMilvusException.Unavailable("second");
 
-        var error = Assert.Throws<MiniMilvusException>(() => ShardWriter.Conclude([OutcomeOf(0, first), OutcomeOf(1, second)]));
+        var error = new WriteProgress().ErrorOf([(WriteTo(0), first), (WriteTo(1), second)]);
 
         Assert.Equal((ErrorReason.RateLimited, true), (error.Reason, error.IsRetriable));
     }
 
-    private static ShardWriter.Outcome OutcomeOf(int shard, MiniMilvusException? failure)
+    private static ShardWrite WriteTo(int shard)
     {
         var collection = new CollectionId(1);
-        var write = new ShardWrite(VChannel.Of(new PChannel("p0"), collection, shard), [new DropCollectionBody(collection)], 1);
-        return new(write, default, failure);
+        return new ShardWrite(VChannel.Of(new PChannel("p0"), collection, shard), [new DropCollectionBody(collection)], 1);
     }
 }

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Writes;
@@ -10,16 +11,16 @@ using MiniMilvus.Proxy.Writes;
 namespace MiniMilvus.Proxy.Tests;
 
 /// <summary>A log that keeps what was appended, by shard, and ticks.</summary>
-internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
+internal sealed class FakeLog(FakeCoordinator coordinator) : IWriteClient, ILogReader
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<UInt128, AppendResult> _repeats = [];
+    private readonly Dictionary<UInt128, Repeated> _repeats = [];
 
     public List<(VChannel Channel, ImmutableArray<MessageBody> Messages, Timestamp Tick)> Appends { get; } = [];
 
     public ConcurrentQueue<(PChannel Channel, Timestamp AtLeast)> Signals { get; } = [];
 
-    /// <summary>Decides the fate of an append: an exception, or null.</summary>
+    /// <summary>Decides the fate of an append: an error, or null. A wrong schema or a dropped partition makes it stale.</summary>
     public Func<VChannel, MiniMilvusException?> Fate { get; set; } = _ => null;
 
     /// <summary>Like <see cref="Fate"/>, for each insert message.</summary>
@@ -34,6 +35,11 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
     /// <summary>Whether an append is applied, but ends with an unknown outcome.</summary>
     public Func<VChannel, bool> LosesReply { get; set; } = _ => false;
 
+    /// <summary>The condition of each append that had one.</summary>
+    public List<AppendCondition> Conditions { get; } = [];
+
+    public List<Turn> Turns { get; } = [];
+
     public Func<CancellationToken, Task> BeforeSignal { get; set; } = _ => Task.CompletedTask;
 
     /// <summary>Gives the confirmed tick for a wanted one. If null, the log has no pending writes.</summary>
@@ -41,71 +47,57 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
 
     public ImmutableArray<SegmentId> Sealed { get; set; } = [];
 
-    public IEnumerable<ulong> Fingerprints => _repeats.Values.Select(r => r.Earlier!.Fingerprint);
+    public IEnumerable<ulong> Fingerprints => _repeats.Values.Select(r => r.Receipt.Fingerprint);
 
     public IEnumerable<MessageBody> Bodies => Appends.SelectMany(a => a.Messages);
 
-    public async ValueTask<AppendResult> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
+    public async ValueTask<Written> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
     {
-        var result = await ApplyAsync(channel, messages);
-        return LosesReply(channel) ? throw MiniMilvusException.OutcomeUnknown("the reply was lost") : result;
+        var outcome = await WriteAsync(channel, messages, condition: null, key: null, ct);
+        return outcome is Stale stale ? throw stale.ToError() : (Written)outcome;
     }
 
-    private ValueTask<AppendResult> ApplyAsync(VChannel channel, ImmutableArray<MessageBody> messages)
+    public async ValueTask<AppendOutcome> WriteAsync(
+        VChannel shard, ImmutableArray<MessageBody> messages, AppendCondition? condition, AppendKey? key, CancellationToken ct)
     {
-        if (messages is [DeleteBody { IfUnchangedSince: not null }, ..] && HasChanged(channel))
-        {
-            throw MiniMilvusException.Conflict(ErrorReason.WriteConflict, "changed");
-        }
-
-        var rejections = messages.OfType<InsertBody>().Select(insert => InsertFate(channel, insert));
-        if ((Fate(channel) ?? rejections.FirstOrDefault(e => e is not null)) is { } failure)
-        {
-            throw failure;
-        }
-
-        lock (_gate)
-        {
-            if (messages is [DeleteBody { IsImplied: true }, ..] && AreNew(messages))
-            {
-                messages = messages.RemoveAll(message => message is DeleteBody { IsImplied: true });
-                if (messages.IsEmpty)
-                {
-                    return ValueTask.FromResult(AppendResult.NothingWritten);
-                }
-            }
-            else if (messages is [DeleteBody { IfUnchangedSince.Value: 0 }, ..])
-            {
-                throw MiniMilvusException.Conflict(ErrorReason.WriteConflict, "a key is not new");
-            }
-
-            var tick = coordinator.Now();
-            Appends.Add((channel, messages, tick));
-            return ValueTask.FromResult(new AppendResult(tick, LogPosition.Beginning, messages is [ManualFlushBody, ..] ? Sealed : []));
-        }
-    }
-
-    public async ValueTask<AppendResult> AppendKeyedAsync(
-        VChannel channel, ImmutableArray<MessageBody> messages, AppendKey key, CancellationToken ct)
-    {
-        if (Backpressure is not null && !key.IsLookup)
+        if (key is not null && Backpressure is not null)
         {
             throw Backpressure;
         }
 
-        if (_repeats.TryGetValue(key.Receipt.Key, out var repeat))
+        if (key is { IsOriginal: false } && await FindReceiptAsync(shard, key, ct) is { } repeat)
         {
-            return repeat.Earlier!.Fingerprint == key.Receipt.Fingerprint
-                ? repeat
-                : throw MiniMilvusException.Invalid("the idempotency key belongs to another request");
+            return repeat;
         }
 
-        var result = key.IsLookup
-            ? throw MiniMilvusException.Conflict(ErrorReason.WriteConflict, "not used")
-            : await ApplyAsync(channel, messages);
-        _repeats[key.Receipt.Key] = result with { Earlier = key.Receipt };
-        return LosesReply(channel) ? throw MiniMilvusException.OutcomeUnknown("the reply was lost") : result;
+        if (FindStale(shard, messages, condition) is { } stale)
+        {
+            return stale;
+        }
+
+        var written = Apply(shard, messages, key);
+        return LosesReply(shard) ? throw MiniMilvusException.OutcomeUnknown("the reply was lost") : written;
     }
+
+    public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, AppendKey key, CancellationToken ct) =>
+        _repeats.TryGetValue(key.Receipt.Key, out var repeat) && repeat.Receipt.Fingerprint != key.Receipt.Fingerprint
+            ? throw MiniMilvusException.Invalid("the idempotency key belongs to another request")
+            : new(repeat);
+
+    public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, KeyClaim claim, CancellationToken ct) =>
+        new(new KeyCheck(AreNew(shard.Collection, claim.Keys), coordinator.Now()));
+
+    public ValueTask ReserveAsync(VChannel shard, Turn turn, CancellationToken ct)
+    {
+        Turns.Add(turn);
+        return default;
+    }
+
+    public IAsyncEnumerable<LogEvent> ReadAsync(PChannel channel, LogPosition from, CancellationToken ct) => Appends
+        .Where(append => append.Channel.PChannel == channel)
+        .SelectMany(append => append.Messages, (append, body) => LogEvent.Of(
+            new LogMessage { Term = default, TimeTick = append.Tick, Channel = append.Channel, Body = body }))
+        .ToAsyncEnumerable();
 
     public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp wanted, CancellationToken ct) =>
         Confirm?.Invoke(wanted, ct) ?? SignalAsync(channel, wanted, ct);
@@ -114,11 +106,48 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
     {
         Signals.Enqueue((channel, atLeast));
         await BeforeSignal(ct);
-        return atLeast;
+        return atLeast == Timestamp.Zero ? coordinator.Now() : atLeast;
+    }
+
+    private Stale? FindStale(VChannel shard, ImmutableArray<MessageBody> messages, AppendCondition? condition)
+    {
+        if (condition is not null)
+        {
+            Conditions.Add(condition);
+            if (HasChanged(shard))
+            {
+                return new Stale(StaleCause.Rows, "changed");
+            }
+        }
+
+        var rejections = messages.OfType<InsertBody>().Select(insert => InsertFate(shard, insert));
+        return (Fate(shard) ?? rejections.FirstOrDefault(e => e is not null)) switch
+        {
+            null => null,
+            { Reason: ErrorReason.SchemaMismatch } e => new Stale(StaleCause.Schema, e.Message),
+            { Reason: ErrorReason.PartitionNotFound } e => new Stale(StaleCause.Partition, e.Message),
+            var e => throw e,
+        };
     }
 
     /// <summary>Like the owner of a log, it omits the implied deletes of keys that were never inserted.</summary>
-    private bool AreNew(ImmutableArray<MessageBody> messages) => !messages.OfType<DeleteBody>().Any(delete => Bodies.OfType<InsertBody>()
-        .Where(insert => insert.Collection == delete.Collection)
-        .SelectMany(insert => KeyColumns.KeysOf(insert.Rows.PrimaryKeyColumn)).Intersect(KeyColumns.KeysOf(delete.Keys)).Any());
+    private Written Apply(VChannel shard, ImmutableArray<MessageBody> messages, AppendKey? key)
+    {
+        lock (_gate)
+        {
+            messages = messages.RemoveAll(body => body is DeleteBody { IsImplied: true } delete && AreNew(delete.Collection, delete.Keys));
+            var tick = coordinator.Now();
+            Appends.Add((shard, messages, tick));
+            if (key is not null)
+            {
+                _repeats[key.Receipt.Key] = new Repeated(tick, key.Receipt);
+            }
+
+            return new Written(tick, LogPosition.Beginning, messages is [ManualFlushBody, ..] ? Sealed : []);
+        }
+    }
+
+    private bool AreNew(CollectionId collection, Column keys) => !Bodies.OfType<InsertBody>()
+        .Where(insert => insert.Collection == collection)
+        .SelectMany(insert => KeyColumns.KeysOf(insert.Rows.PrimaryKeyColumn)).Intersect(KeyColumns.KeysOf(keys)).Any();
 }

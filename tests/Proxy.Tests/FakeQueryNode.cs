@@ -172,6 +172,12 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
             return new ScalarColumn<long>(id, DataType.Int64, values);
         }
 
+        if (id == RowId.PartitionField)
+        {
+            long[] values = [.. rows.Select(r => log.Bodies.OfType<InsertBody>().First(i => i.Rows == r.Batch).Partition.Whole.Value)];
+            return new ScalarColumn<long>(id, DataType.Int64, values);
+        }
+
         var column = ColumnTypes.Of(schema.Find(id)!).NewBuilder(schema.Find(id)!, rows.Count);
         for (var i = 0; i < rows.Count; i++)
         {

@@ -32,8 +32,8 @@ public sealed class FootprintTests
     [InlineData("meta['a'] == 1", "meta['a'] == 1.0", true)]
     public void Filters_may_overlap_unless_they_require_different_values(string first, string second, bool mayOverlap)
     {
-        var one = Footprints.Of(FilterExpression.Parse(first, s_schema)!);
-        var other = Footprints.Of(FilterExpression.Parse(second, s_schema)!);
+        var one = Footprints.Of(FilterExpression.Parse(first, s_schema)!, partition: default);
+        var other = Footprints.Of(FilterExpression.Parse(second, s_schema)!, partition: default);
         Assert.Equal((mayOverlap, mayOverlap), (one.MayOverlap(other), other.MayOverlap(one)));
     }
 }

@@ -35,6 +35,7 @@ internal sealed class Harness : IAsyncDisposable
                     LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Trace).AddProvider(Lines)), options
                 ?? new ProxyOptions())
         {
+            Log = Log,
             ReadDeploymentId = _ => new(DeploymentId),
             AskOpenShards = (address, request) => AskOpenShards(address, request),
         });

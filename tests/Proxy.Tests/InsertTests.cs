@@ -271,19 +271,19 @@ public sealed class InsertTests
     }
 
     [Fact]
-    public async Task Upsert_with_auto_ids_replaces_the_given_keys()
+    public async Task Upsert_with_auto_ids_generates_a_key_for_a_placeholder()
     {
         await using var world = new Harness();
         await world.Service.CreateCollection(Create("c", fields: [Int64Key(autoId: true), Vector()]), world.Call());
         var result = await world.Service.Upsert(UpsertOf("c", 1, Longs("id", 7), Vectors("vector", 2, 1, 2)), world.Call());
         Ok(result.Status);
         Assert.NotEqual(7, result.IDs.IntId.Data[0]);
-        Assert.Equal([7L], ((ScalarColumn<long>)world.Log.Bodies.OfType<DeleteBody>().Single().Keys).Values.ToArray());
+        Assert.Equal(result.IDs.IntId.Data[0], world.Log.Bodies.OfType<InsertBody>().Single().Rows.KeyAt(0).Number);
         var keyless = await world.Service.Upsert(UpsertOf("c", 1, Vectors("vector", 2, 1, 2)), world.Call());
         Refused(keyless.Status, 1100, ErrorCode.IllegalArgument, "'id'");
     }
 
-    /// <summary>S10: atomicity is per shard, so what replaces a row belongs into its shard.</summary>
+    /// <summary>Each attempt must send a row to the same shard, whichever key it generates.</summary>
     [Fact]
     public async Task Upsert_with_auto_ids_keeps_each_row_in_its_shard()
     {
@@ -295,15 +295,15 @@ public sealed class InsertTests
         Ok(result.Status);
         Assert.Equal(50, result.IDs.IntId.Data.Distinct().Count());
         Assert.Equal(3, world.Log.Appends.Count);
-        foreach (var (_, messages, _) in world.Log.Appends)
+        Assert.Equal(old.Select(ShardOf), result.IDs.IntId.Data.Select(ShardOf));
+        foreach (var rows in world.Log.Bodies.OfType<InsertBody>().Select(insert => insert.Rows))
         {
-            var (delete, insert) = (Assert.IsType<DeleteBody>(messages[0]), Assert.IsType<InsertBody>(messages[1]));
-            var replaced = ((ScalarColumn<long>)delete.Keys).Values.ToArray();
-            var vectors = (FloatVectorColumn)insert.Rows.Columns.Single(c => c is FloatVectorColumn);
-            Assert.Equal(replaced.Select(k => (k - 1) * 2f), Enumerable.Range(0, insert.Rows.Count).Select(i => vectors.Row(i)[0]));
-            var keys = (ScalarColumn<long>)insert.Rows.PrimaryKeyColumn;
-            Assert.Equal(replaced.Select(k => result.IDs.IntId.Data[(int)k - 1]), keys.Values.ToArray());
+            var vectors = (FloatVectorColumn)rows.Columns.Single(c => c is FloatVectorColumn);
+            var expected = Enumerable.Range(0, rows.Count).Select(row => result.IDs.IntId.Data[(int)vectors.Row(row)[0] / 2]);
+            Assert.Equal(expected, ((ScalarColumn<long>)rows.PrimaryKeyColumn).Values.ToArray());
         }
+
+        static int ShardOf(long key) => new PrimaryKey(key).ShardAmong(3);
     }
 
     [Theory]

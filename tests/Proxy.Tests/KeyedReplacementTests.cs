@@ -18,7 +18,7 @@ public sealed class KeyedReplacementTests : IAsyncDisposable
     [Theory, MemberData(nameof(Cases))]
     public async Task Repeat_after_a_conflict_returns_the_timestamp_of_the_last_write(int shard, bool isAutoId)
     {
-        await CreateAsync(isAutoId, shard, MiniMilvusException.Conflict(ErrorReason.WriteConflict, "the document has changed"));
+        _world.Log.HasChanged = await CreateAsync(isAutoId, shard);
 
         var first = await ReplaceAsync(version: 1, key: "k");
 
@@ -31,7 +31,8 @@ public sealed class KeyedReplacementTests : IAsyncDisposable
     [Theory, MemberData(nameof(Cases))]
     public async Task Repeat_after_a_failure_and_another_replacement_leaves_one_version(int shard, bool isAutoId)
     {
-        await CreateAsync(isAutoId, shard, MiniMilvusException.Unavailable("no owner"));
+        var fails = await CreateAsync(isAutoId, shard);
+        _world.Log.Fate = channel => fails(channel) ? MiniMilvusException.Unavailable("no owner") : null;
         Assert.Equal(10001, (await ReplaceAsync(version: 1, key: "k")).Status.Code);
         Ok((await ReplaceAsync(version: 2, key: "other")).Status);
 
@@ -44,12 +45,13 @@ public sealed class KeyedReplacementTests : IAsyncDisposable
         await AssertOnlyRowsAsync(later);
     }
 
-    private async Task CreateAsync(bool isAutoId, int failingShard, MiniMilvusException failure)
+    /// <returns>A test that holds once, for the failing shard.</returns>
+    private async Task<Func<Core.VChannel, bool>> CreateAsync(bool isAutoId, int failingShard)
     {
         await _world.LoadedAsync(Create("c", Shards, fields: [Int64Key(autoId: isAutoId), Vector()]));
         var failing = (await _world.Coordinator.FindAsync("default", "c")).Channels[failingShard];
         var failuresLeft = 1;
-        _world.Log.Fate = channel => channel == failing && failuresLeft-- > 0 ? failure : null;
+        return channel => channel == failing && failuresLeft-- > 0;
     }
 
     /// <summary>The versions share no key, and the filter selects the rows of all of them.</summary>

@@ -3,7 +3,6 @@ using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Messages;
 using static MiniMilvus.Proxy.Tests.Wire;
 using Operation = MiniMilvus.Contracts.Wire.Schema.FieldPartialUpdateOp.Types.OpType;
 
@@ -12,8 +11,6 @@ namespace MiniMilvus.Proxy.Tests;
 /// <summary>Array operations, generated keys, and the proxy's part of S13.</summary>
 public sealed class ReadModifyWriteTests
 {
-    private static readonly MiniMilvusException s_conflict = MiniMilvusException.Conflict(ErrorReason.WriteConflict, "changed");
-
     [Theory]
     [InlineData(Operation.ArrayAppend, "1 2 1 1|3|4|7")]
     [InlineData(Operation.ArrayRemove, "2||4|")]
@@ -70,11 +67,11 @@ public sealed class ReadModifyWriteTests
     {
         await using var world = await StartAsync(shards: 2);
         await InsertAsync(world, [], [], [], []);
-        FailSecondShard(world, times: 3, s_conflict);
+        world.Log.HasChanged = OnSecondShard(world, times: 3);
         var answer = await world.Service.Upsert(Change(Operation.ArrayAppend, [1], [2], [3], [4]), world.Call());
         Assert.Equal([1, 2, 3, 4], answer.IDs.IntId.Data);
         Assert.Equal(4, world.Node.Retrieves.Count);
-        Assert.Equal(world.Node.Retrieves[^1].Point.Timestamp, world.Log.Bodies.OfType<DeleteBody>().Last().IfUnchangedSince);
+        Assert.Equal(world.Node.Retrieves[^1].Point.Timestamp, world.Log.Conditions[^1].ReadAt);
         Assert.Equal("1|2|3|4", await ArraysAsync(world));
     }
 
@@ -84,12 +81,12 @@ public sealed class ReadModifyWriteTests
         await using var world = await StartAsync(shards: 2);
         await InsertAsync(world, [], [], [], []);
         var request = Change(Operation.ArrayAppend, [1], [2], [3], [4]);
-        world.Log.Fate = _ => s_conflict;
+        world.Log.HasChanged = _ => true;
         var status = (await world.Service.Upsert(request, world.Call())).Status;
         Refused(status, 8, ErrorCode.RateLimit, "100 attempts");
         Assert.True(status.Retriable);
 
-        FailSecondShard(world, int.MaxValue, s_conflict);
+        world.Log.HasChanged = OnSecondShard(world, int.MaxValue);
         status = (await world.Service.Upsert(request, world.Call())).Status;
         Refused(status, 10001, ErrorCode.UnexpectedError, "partly applied");
         Assert.False(status.Retriable);
@@ -110,14 +107,16 @@ public sealed class ReadModifyWriteTests
     {
         await using var world = await StartAsync(shards: 2);
         await InsertAsync(world, [9], [9], [9], [9]);
-        FailSecondShard(world, times: 1, MiniMilvusException.NotFound(ErrorReason.PartitionNotFound, "dropped"));
-        var (fate, truncation) = (world.Log.Fate, Task.CompletedTask);
+        var (isDropped, truncation) = (OnSecondShard(world, times: 1), Task.CompletedTask);
         world.Log.Fate = channel =>
         {
-            var failure = fate(channel);
-            truncation = failure is null ? truncation
-                : world.Coordinator.ExecuteAsync(new TruncateCollection("default", "c"), default).AsTask();
-            return failure;
+            if (!isDropped(channel))
+            {
+                return null;
+            }
+
+            truncation = world.Coordinator.ExecuteAsync(new TruncateCollection("default", "c"), default).AsTask();
+            return MiniMilvusException.NotFound(ErrorReason.PartitionNotFound, "dropped");
         };
         var request = Change(Operation.ArrayAppend, [1], [2], [3], [4]);
         request.FieldsData.Add(Vectors("vector", 2, new float[8]));
@@ -131,9 +130,10 @@ public sealed class ReadModifyWriteTests
     {
         await using var world = await StartAsync(shards: 2);
         await InsertAsync(world, [], [], [], []);
-        FailSecondShard(world, times: 2, s_conflict);
+        world.Log.HasChanged = OnSecondShard(world, times: 2);
         Assert.Equal(4, (await world.Service.Delete(new DeleteRequest { CollectionName = "c", Expr = "id > 0" }, world.Call())).DeleteCnt);
         Assert.Equal(3, world.Node.Retrieves.Count(read => read.PageBytes == 0));
+        Assert.Equal([true, true, false], world.Log.Turns.Select(turn => turn.Duration > TimeSpan.Zero));
         Assert.Equal("", await ArraysAsync(world));
     }
 
@@ -158,10 +158,10 @@ public sealed class ReadModifyWriteTests
         Assert.All(await Task.WhenAll(waiting), later => Assert.True(later.Timestamp > tick));
     }
 
-    private static void FailSecondShard(Harness world, int times, MiniMilvusException failure)
+    private static Func<Core.VChannel, bool> OnSecondShard(Harness world, int times)
     {
         var second = world.Log.Appends.Select(a => a.Channel).Distinct().ElementAt(1);
-        world.Log.Fate = channel => channel == second && times-- > 0 ? failure : null;
+        return channel => channel == second && times-- > 0;
     }
 
     private static async Task<Harness> StartAsync(int shards = 1)

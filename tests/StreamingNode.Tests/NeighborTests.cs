@@ -115,7 +115,7 @@ public sealed class NeighborTests
         return shard;
     }
 
-    private static Task<AppendResult> InsertAsync(ChannelOwner owner, VChannel shard, int rows) =>
+    private static Task<Written> InsertAsync(ChannelOwner owner, VChannel shard, int rows) =>
         owner.AppendAsync(shard, [OwnerWorld.Rows(0, rows) with { Collection = shard.Collection }], default).AsTask();
 
     private sealed class SlowRegistration : FakeCoordinator

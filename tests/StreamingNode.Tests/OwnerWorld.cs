@@ -18,9 +18,15 @@ namespace MiniMilvus.StreamingNode.Tests;
 internal static class OwnerCalls
 {
     /// <summary>An append that nobody repeats.</summary>
-    public static ValueTask<AppendResult> AppendAsync(
+    public static ValueTask<Written> AppendAsync(
         this ChannelOwner owner, VChannel channel, ImmutableArray<MessageBody> bodies, CancellationToken ct) =>
-        owner.AppendAsync(channel, bodies, default, ct);
+        new(owner.AppendAsync(channel, bodies, default, ct).AsWrittenAsync());
+
+    public static async Task<Written> AsWrittenAsync(this ValueTask<AppendOutcome> append)
+    {
+        var outcome = await append;
+        return outcome is Stale stale ? throw stale.ToError() : Assert.IsType<Written>(outcome);
+    }
 }
 
 /// <summary>One owner of one channel over a scripted log, with one collection.</summary>

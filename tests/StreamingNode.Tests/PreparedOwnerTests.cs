@@ -44,6 +44,7 @@ public sealed class PreparedOwnerTests
         return (recovery, until);
     }
 
-    private static Task<AppendResult> AppendAsync(ChannelOwner owner, long number, Timestamp? since = null) => owner.AppendAsync(
-        OwnerWorld.Channel, [OwnerWorld.Rows((int)number, 1)], new AppendAttempt(new AppendId(77, number), since), default).AsTask();
+    private static Task<Written> AppendAsync(ChannelOwner owner, long number, Timestamp? since = null) => owner.AppendAsync(
+        OwnerWorld.Channel, [OwnerWorld.Rows((int)number, 1)], new AppendAttempt(new AppendId(77, number), since), default)
+        .AsWrittenAsync();
 }

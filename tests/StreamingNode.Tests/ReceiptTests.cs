@@ -42,7 +42,6 @@ public sealed class ReceiptTests : IAsyncLifetime
     public async Task Repeat_gets_the_first_result_from_the_owner_and_from_its_successor(MessageBody[] bodies)
     {
         var first = await AppendAsync(Key(1, result: 11), bodies);
-        Assert.Null(first.Earlier);
         await AssertRepeatAsync(first, Key(1, result: 22), result: 11);
         await FailOverAsync();
         await AssertRepeatAsync(first, Key(1, result: 33), result: 11);
@@ -62,7 +61,7 @@ public sealed class ReceiptTests : IAsyncLifetime
     [Fact]
     public async Task Key_survives_truncations_of_the_log_by_several_owners()
     {
-        var firsts = new List<AppendResult>();
+        var firsts = new List<Written>();
         for (var key = 0; key < 3; key++)
         {
             firsts.Add(await AppendAsync(key == 0 ? Generated(key) : Key(key)));
@@ -111,7 +110,7 @@ public sealed class ReceiptTests : IAsyncLifetime
 
         _world.Log.IsInstant = true;
         await FailOverAsync();
-        Assert.Null((await AppendAsync(Key(1))).Earlier);
+        await AppendAsync(Key(1));
     }
 
     [Fact]
@@ -127,7 +126,6 @@ public sealed class ReceiptTests : IAsyncLifetime
 
         _world.Coordinator.Advance(TimeSpan.FromSeconds(2));
         var again = await AppendAsync(Key(1, fingerprint: 9));
-        Assert.Null(again.Earlier);
         await FailOverAsync(); // Replays both uses of the key.
         await AssertRepeatAsync(again, Key(1, fingerprint: 9));
     }
@@ -143,7 +141,7 @@ public sealed class ReceiptTests : IAsyncLifetime
         await FailOverAsync();
         await AssertRejectedAsync(ErrorReason.CannotDeduplicate, Generated(1) with { SentAfter = before });
         await AssertRepeatAsync(kept, Generated(2) with { SentAfter = before });
-        Assert.Null((await AppendAsync(Generated(4) with { SentAfter = evicted.Tick })).Earlier);
+        await AppendAsync(Generated(4) with { SentAfter = evicted.Tick });
     }
 
     [Fact]
@@ -162,7 +160,7 @@ public sealed class ReceiptTests : IAsyncLifetime
 
         await AssertRejectedAsync(ErrorReason.CannotDeduplicate, Key(1));
         _world.Coordinator.Advance(_world.Options.IdempotencyWindow + TimeSpan.FromSeconds(1));
-        Assert.Null((await AppendAsync(Key(3))).Earlier);
+        await AppendAsync(Key(3));
     }
 
     [Theory]
@@ -202,8 +200,20 @@ public sealed class ReceiptTests : IAsyncLifetime
     [Fact]
     public async Task Lookup_writes_nothing()
     {
-        await AssertRejectedAsync(ErrorReason.WriteConflict, Key(1) with { IsLookup = true });
-        await AssertRepeatAsync(await AppendAsync(Key(1)), Key(1) with { IsLookup = true });
+        Assert.Null(await _owner.FindReceiptAsync(Key(1), default));
+        var first = await AppendAsync(Key(1));
+        var entries = _world.Log.Count;
+        Assert.Equal(first.Tick, (await _owner.FindReceiptAsync(Key(1), default))!.Tick);
+        Assert.Equal(entries, _world.Log.Count);
+    }
+
+    [Fact]
+    public async Task Originals_that_share_a_key_are_all_written_but_their_retry_is_not()
+    {
+        var before = await _owner.SignalAsync(default, default);
+        await AppendAsync(Generated(1) with { IsOriginal = true });
+        var second = await AppendAsync(Generated(1) with { IsOriginal = true });
+        await AssertRepeatAsync(second, Generated(1) with { SentAfter = before });
     }
 
     [Fact]
@@ -237,15 +247,17 @@ public sealed class ReceiptTests : IAsyncLifetime
 
     private static AppendKey Generated(int key) => Key(key, fingerprint: 0);
 
-    private Task<AppendResult> AppendAsync(AppendKey key, MessageBody[]? bodies = null) =>
-        _owner.AppendAsync(OwnerWorld.Channel, [.. bodies ?? [OwnerWorld.Rows(0, 1)]], new AppendAttempt { Key = key }, default).AsTask();
+    private Task<Written> AppendAsync(AppendKey key, MessageBody[]? bodies = null) => SendAsync(key, bodies).AsWrittenAsync();
 
-    private async Task AssertRepeatAsync(AppendResult first, AppendKey key, byte result = 0)
+    private ValueTask<AppendOutcome> SendAsync(AppendKey key, MessageBody[]? bodies = null) =>
+        _owner.AppendAsync(OwnerWorld.Channel, [.. bodies ?? [OwnerWorld.Rows(0, 1)]], new AppendAttempt { Key = key }, default);
+
+    private async Task AssertRepeatAsync(Written first, AppendKey key, byte result = 0)
     {
         var entries = _world.Log.Count;
-        var repeat = await AppendAsync(key);
+        var repeat = Assert.IsType<Repeated>(await SendAsync(key));
         Assert.Equal((first.Tick, entries), (repeat.Tick, _world.Log.Count));
-        Assert.Equal([result], repeat.Earlier!.Result.ToArray());
+        Assert.Equal([result], repeat.Receipt.Result.ToArray());
     }
 
     private async Task AssertRejectedAsync(ErrorReason reason, AppendKey key)

@@ -85,7 +85,8 @@ public sealed class RecoveryCheckpointTests : IAsyncDisposable
         Assert.True(World.Log.LastReadFrom > first.Position);
 
         var retry = new AppendAttempt(new AppendId(77, 1), new Timestamp(1));
-        Assert.Equal(first.Position, (await next.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(0, 1)], retry, default)).Position);
+        var repeat = await next.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(0, 1)], retry, default).AsWrittenAsync();
+        Assert.Equal(first.Position, repeat.Position);
     }
 
     [Fact]
@@ -200,7 +201,7 @@ public sealed class RecoveryCheckpointTests : IAsyncDisposable
     private static string Describe(ChannelRecovery state) => string.Join('\n', [
         $"{state.LastTick.Value} {state.OpenTransaction?.Position} {state.Backlog.Bytes} {state.Recent.CompleteAbove.Value}",
         .. state.Shards.Select(shard => Describe((shard.Key, shard.Value))),
-        .. state.Recent.ToArray().Select(append => Describe((append.Id, append.Outcome.Result)))]);
+        .. state.Recent.ToArray().Select(append => Describe((append.Id, (Written)append.Outcome.Result)))]);
 
     private static string Describe((VChannel Channel, ShardState State) shard) =>
         $"{shard.Channel} {shard.State.Collection.Value} v{shard.State.SchemaVersion} "
@@ -208,7 +209,7 @@ public sealed class RecoveryCheckpointTests : IAsyncDisposable
         + string.Join(' ', shard.State.Growing.Select(g => $"{g.Key.Value}:{g.Value.Id.Value}:{g.Value.Rows}:{g.Value.Bytes}:"
             + $"{g.Value.Keys.Inserted}:{g.Value.Keys.Deleted}:{string.Join(',', g.Value.Keys.Present.Order())}"));
 
-    private static string Describe((AppendId Id, AppendResult Result) append) =>
+    private static string Describe((AppendId Id, Written Result) append) =>
         $"{append.Id.Client}.{append.Id.Number} {append.Result.Tick.Value} {append.Result.Position} "
         + string.Join(',', append.Result.Sealed.Select(s => s.Value));
 
@@ -244,9 +245,10 @@ public sealed class RecoveryCheckpointTests : IAsyncDisposable
         }
     }
 
-    private async Task<AppendResult> AppendAsync(ChannelOwner owner, MessageBody[] bodies)
+    private async Task<Written> AppendAsync(ChannelOwner owner, MessageBody[] bodies)
     {
-        var result = await owner.AppendAsync(OwnerWorld.Channel, [.. bodies], new AppendAttempt(new AppendId(77, ++_appends)), default);
+        var attempt = new AppendAttempt(new AppendId(77, ++_appends));
+        var result = await owner.AppendAsync(OwnerWorld.Channel, [.. bodies], attempt, default).AsWrittenAsync();
         await SettleAsync(owner);
         return result;
     }

@@ -141,6 +141,6 @@ public sealed class RepeatedAppendTests
         Assert.Equal(ErrorKind.OutcomeUnknown, refused.Kind);
     }
 
-    private static Task<AppendResult> AppendAsync(ChannelOwner owner, MessageBody[] bodies, Timestamp? since = null, AppendId? id = null) =>
-        owner.AppendAsync(OwnerWorld.Channel, [.. bodies], new AppendAttempt(id ?? s_id, since), default).AsTask();
+    private static Task<Written> AppendAsync(ChannelOwner owner, MessageBody[] bodies, Timestamp? since = null, AppendId? id = null) =>
+        owner.AppendAsync(OwnerWorld.Channel, [.. bodies], new AppendAttempt(id ?? s_id, since), default).AsWrittenAsync();
 }

@@ -37,8 +37,7 @@ public sealed class WriteConflictTests
         await DeleteAsync(1);
         await AssertRejectedAsync(world, () => DeleteAsync(2));
 
-        async Task DeleteAsync(long key) =>
-            await owner.AppendAsync(Channel, [Delete(key) with { MatchedAt = readAt, IfUnchangedSince = readAt }], default);
+        Task DeleteAsync(long key) => AppendAsync(owner, new(readAt, Against.PartialUpserts), Delete(key) with { MatchedAt = readAt });
     }
 
     [Fact]
@@ -62,6 +61,56 @@ public sealed class WriteConflictTests
         await AssertRejectedAsync(world, () => PartialUpsertAsync(owner, 1, readAt));
         await AssertRejectedAsync(world, () => PartialUpsertAsync(owner, 10, forgotten));
         await PartialUpsertAsync(owner, 1, forgotten);
+    }
+
+    [Fact]
+    public async Task Writes_of_other_shards_that_overflow_the_history_cause_no_conflict()
+    {
+        await using var world = new OwnerWorld { Options = new() { RecentKeysMax = 4 } };
+        var owner = await world.OpenAsync();
+        var other = Core.VChannel.Of(PChannel, Collection, 1);
+        await owner.AppendAsync(other, [new CreateCollectionBody(Collection, Schema)], default);
+        var readAt = await owner.SignalAsync(default, default);
+        await owner.AppendAsync(other, [Rows(10, 8)], default);
+        await PartialUpsertAsync(owner, 1, readAt);
+    }
+
+    [Fact]
+    public async Task Younger_writes_yield_to_a_turn_until_it_ends_or_expires()
+    {
+        var time = new ManualTime();
+        await using var world = new OwnerWorld { Time = time };
+        var owner = await world.OpenAsync();
+        var since = await owner.SignalAsync(default, default);
+        var turn = new Turn(since, FilterFootprint.Of(Partition), TimeSpan.FromSeconds(5));
+        owner.Turns.Reserve(Channel, turn);
+        var older = new AppendCondition(await owner.SignalAsync(default, default), Against.PartialUpserts) { Filter = turn.Filter };
+
+        Assert.Equal(StaleCause.Turn, await CauseAsync(older));
+        Assert.Equal(StaleCause.Turn, await CauseAsync(new AppendCondition(older.ReadAt, Against.AllWrites)));
+        for (var other = 0; other < 1100; other++) // More than the history of replacements holds.
+        {
+            var now = await owner.SignalAsync(default, default);
+            Assert.Null(await CauseAsync(older with { ReadAt = now, Filter = FilterFootprint.Of(new Core.PartitionId(9)) }));
+        }
+
+        Assert.Null(await CauseAsync(older with { WaitsSince = since }));
+        time.Advance(TimeSpan.FromSeconds(6));
+        Assert.Equal(StaleCause.Rows, await CauseAsync(older));
+
+        async Task<StaleCause?> CauseAsync(AppendCondition condition) =>
+            (await owner.AppendAsync(Channel, [], new AppendAttempt { Condition = condition }, default) as Stale)?.Cause;
+    }
+
+    [Fact]
+    public async Task Replacement_conflicts_with_an_import_into_its_partition()
+    {
+        await using var world = new OwnerWorld();
+        var owner = await world.OpenAsync();
+        var condition = new AppendCondition(await owner.SignalAsync(default, default), Against.PartialUpserts);
+        await owner.AppendAsync(Channel, [Rows(1, 1) with { Partition = Partition.Part(1) }], default);
+        await AssertRejectedAsync(world, () => AppendAsync(owner, condition with { Filter = FilterFootprint.Of(Partition) }));
+        await AppendAsync(owner, condition with { Filter = FilterFootprint.Of(new Core.PartitionId(9)) });
     }
 
     /// <summary>W14. A conflict would make the proxy apply an array append twice.</summary>
@@ -90,13 +139,19 @@ public sealed class WriteConflictTests
     }
 
     private static async Task<Timestamp> PartialUpsertAsync(
-        ChannelOwner owner, int key, Timestamp readAt, AppendAttempt attempt = default) =>
-        (await owner.AppendAsync(Channel, [Delete(key) with { IfUnchangedSince = readAt }, Rows(key, 1)], attempt, default)).Tick;
+        ChannelOwner owner, int key, Timestamp readAt, AppendAttempt attempt = default)
+    {
+        attempt = attempt with { Condition = new AppendCondition(readAt, Against.AllWrites) };
+        return (await owner.AppendAsync(Channel, [Delete(key), Rows(key, 1)], attempt, default).AsWrittenAsync()).Tick;
+    }
+
+    private static Task<Written> AppendAsync(ChannelOwner owner, AppendCondition condition, params MessageBody[] bodies) =>
+        owner.AppendAsync(Channel, [.. bodies], new AppendAttempt { Condition = condition }, default).AsWrittenAsync();
 
     private static async Task AssertRejectedAsync(OwnerWorld world, Func<Task> append)
     {
         var entries = world.Log.Count;
-        Assert.Equal(ErrorReason.WriteConflict, (await Assert.ThrowsAsync<MiniMilvusException>(append)).Reason);
+        Assert.Contains("may have changed", (await Assert.ThrowsAsync<MiniMilvusException>(append)).Message, StringComparison.Ordinal);
         Assert.Equal(entries, world.Log.Count);
     }
 }

@@ -21,7 +21,7 @@ public sealed class ReferenceTests
         ["Woodpecker"] = ["Core", "Storage"],
         ["Segments"] = ["Core", "Storage"],
         ["Coordinator"] = ["Core", "Storage", "Segments"],
-        ["StreamingNode"] = ["Core", "Storage", "Woodpecker"],
+        ["StreamingNode"] = ["Core", "Storage", "Woodpecker", "Segments"],
         ["QueryNode"] = ["Core", "Storage", "Segments", "Index", "Analysis"],
         ["DataNode"] = ["Core", "Storage", "Segments", "Index", "Analysis"],
         ["Proxy"] = ["Core", "Contracts", "Storage", "Segments", "Analysis", "Import"],

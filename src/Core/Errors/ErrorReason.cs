@@ -62,9 +62,6 @@ public enum ErrorReason
     /// <summary>A query node that there is not, or not where the request expects it.</summary>
     NodeNotFound,
 
-    /// <summary>An append depends on rows that may have changed since they were read.</summary>
-    WriteConflict,
-
     /// <summary>A property of the database denies the operation.</summary>
     DeniedByAdministrator,
 

@@ -49,6 +49,8 @@ public sealed class CallMemory : IDisposable
 
     internal MemoryQuota Quota { get; }
 
+    internal long MessageBytes => Volatile.Read(ref _messageBytes);
+
     private bool IsStream => Quota == _room.Streams;
 
     private bool IsAlone => _bytes > 0 && Quota.Used == _bytes;
@@ -143,6 +145,17 @@ public sealed class CallMemory : IDisposable
             _messageBytes = 0;
             _advanceBytes = 0;
             _small.Resize(OverheadBytes);
+        }
+    }
+
+    /// <summary>Releases the messages that were reserved since <see cref="MessageBytes"/> had the given value.</summary>
+    internal void ReleaseMessagesSince(long messageBytes)
+    {
+        lock (_lock)
+        {
+            var bytes = Math.Max(0, _messageBytes - messageBytes);
+            _messageBytes -= bytes;
+            Release(bytes);
         }
     }
 

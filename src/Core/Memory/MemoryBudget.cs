@@ -28,7 +28,7 @@ public sealed class MemoryBudget
     {
         BytesMax = bytesMax;
         _usedBytes = usedBytes ?? (() => ReservedBytes);
-        InsertedKeys = NewQuota(bytesMax / 32);
+        KeyOwners = NewQuota(bytesMax / 32);
     }
 
     /// <summary>A budget that counts only <see cref="ReservedBytes"/>, for an engine that shares its process with an application.</summary>
@@ -43,7 +43,7 @@ public sealed class MemoryBudget
     internal SharedRows Rows { get; } = new();
 
     /// <summary>For the keys that the owners of logs remember. It is only a cache, so a full quota delays no write.</summary>
-    internal MemoryQuota InsertedKeys { get; }
+    internal MemoryQuota KeyOwners { get; }
 
     /// <summary>The memory for the requests, responses and streams of clients.</summary>
     public MessageRoom Messages { get; init; } = MessageRoom.Unbounded;

@@ -14,6 +14,9 @@ public sealed record FilterFootprint(ImmutableArray<ulong> Terms)
 {
     public static ulong TermOf(uint operandHash, uint valueHash) => ((ulong)operandHash << 32) | valueHash;
 
+    /// <summary>All rows of a partition.</summary>
+    public static FilterFootprint Of(PartitionId partition) => new([TermOf(operandHash: 0, (uint)partition.Whole.Value)]);
+
     /// <summary>False if both filters restrict the same operand, and allow no common value for it.</summary>
     public bool MayOverlap(FilterFootprint other)
     {

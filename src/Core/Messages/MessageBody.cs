@@ -52,18 +52,6 @@ public sealed record DeleteBody(CollectionId Collection, PartitionId Partition, 
     public override MessageType Type => MessageType.Delete;
 
     /// <summary>
-    /// The timestamp of the read that the append depends on. The channel's owner rejects the append if one of the keys may have been
-    /// written since (S13); zero requires keys that were never inserted. Null for an unconditional append. It is not stored in the log.
-    /// </summary>
-    public Timestamp? IfUnchangedSince { get; init; }
-
-    /// <summary>
-    /// Set if the append replaces the rows that pass a filter. It then also conflicts with the replacements since
-    /// <see cref="IfUnchangedSince"/> whose filters may overlap (S19). It is not stored in the log.
-    /// </summary>
-    public FilterFootprint? Footprint { get; init; }
-
-    /// <summary>
     /// Whether an insert in the same append implies this delete, to replace the rows of its keys (S17). The channel's owner omits the keys
     /// that it knows to be new.
     /// </summary>

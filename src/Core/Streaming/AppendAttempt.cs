@@ -14,6 +14,9 @@ public readonly record struct AppendAttempt(AppendId Id, Timestamp? RepeatedSinc
     /// <summary>The trace of the request, if tracing is enabled.</summary>
     public ActivityContext Trace { get; init; }
 
+    /// <summary>Null if the append depends on no read.</summary>
+    public AppendCondition? Condition { get; init; }
+
     /// <summary>Null if the request has no idempotency key.</summary>
     public AppendKey? Key { get; init; }
 }

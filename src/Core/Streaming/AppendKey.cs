@@ -9,8 +9,8 @@ public sealed record AppendKey(WriteReceipt Receipt)
     /// <summary>In a retry with a generated key: a timestamp that the client had received before its first attempt.</summary>
     public Timestamp? SentAfter { get; init; }
 
-    /// <summary>Only looks for the receipt, and fails with <see cref="Errors.ErrorReason.WriteConflict"/> if there is none.</summary>
-    public bool IsLookup { get; init; }
+    /// <summary>Whether the append is a first attempt whose key other requests may share. It is written whatever receipts exist.</summary>
+    public bool IsOriginal { get; init; }
 
     /// <summary>The user whose <see cref="Catalog.FairShare"/> the key counts toward, if any. It is not logged.</summary>
     public string? User { get; init; }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 
@@ -14,11 +13,7 @@ public interface IStreamingClient
     /// <summary>
     /// Appends messages to one shard, all or none of them: several become a transaction (S10). Returns when they are durable (W1).
     /// </summary>
-    ValueTask<AppendResult> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct);
-
-    /// <summary>Appends the messages, which may be none, with a receipt, unless the shard has one with the same key (S14).</summary>
-    ValueTask<AppendResult> AppendKeyedAsync(VChannel channel, ImmutableArray<MessageBody> messages, AppendKey key, CancellationToken ct) =>
-        throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"{GetType().Name} does not support idempotency keys");
+    ValueTask<Written> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct);
 
     /// <summary>
     /// The timetick signal (decision 6): asks the owner to publish a tick at or above <paramref name="atLeast"/> now. Returns the tick

@@ -11,8 +11,17 @@ public interface IStreamingHandler
     /// Appends to a channel that this node owns in <paramref name="term"/>. Fenced when it does not: nothing was written. An append that
     /// was taken before, by its id, is not written again: its first result is the answer.
     /// </summary>
-    ValueTask<AppendResult> AppendAsync(
+    ValueTask<AppendOutcome> AppendAsync(
         PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages, AppendAttempt attempt, CancellationToken ct);
+
+    /// <summary>Null if the shard has not applied a request with this key. Nothing is written.</summary>
+    ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct);
+
+    /// <summary>Whether it is certain that no row blocks the claim. Nothing is written.</summary>
+    ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct);
+
+    /// <summary>Begins, extends or ends a turn. A new owner knows no turns.</summary>
+    ValueTask ReserveAsync(VChannel shard, Term term, Turn turn, CancellationToken ct);
 
     ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct);
 

@@ -10,7 +10,7 @@ public static class RepeatableAppend
     /// <summary>
     /// As <see cref="IStreamingClient.AppendAsync"/>; an unknown outcome is Unavailable here, because trying again does no harm.
     /// </summary>
-    public static async ValueTask<AppendResult> AppendRepeatableAsync(
+    public static async ValueTask<Written> AppendRepeatableAsync(
         this IStreamingClient streaming, VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
     {
         try

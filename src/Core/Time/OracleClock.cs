@@ -9,11 +9,7 @@ namespace MiniMilvus.Core.Time;
 /// </summary>
 public sealed class OracleClock(ITimestampOracle oracle, TimeProvider time)
 {
-    private Grant? _first;
     private Grant? _newest;
-
-    /// <summary>A timestamp above all that the oracle granted before this clock was created. Zero until the oracle has answered.</summary>
-    internal Timestamp FirstGrant => Volatile.Read(ref _first)?.Timestamp ?? Timestamp.Zero;
 
     /// <summary>
     /// A timestamp that covers all that the oracle granted more than <paramref name="age"/> ago. Subtracting the age from the present would
@@ -75,7 +71,6 @@ public sealed class OracleClock(ITimestampOracle oracle, TimeProvider time)
         var (at, previous) = (time.GetTimestamp(), Volatile.Read(ref _newest));
         var granted = (await oracle.AllocateTimestampsAsync(1, ct)).First;
         var grant = new Grant(granted, at, previous is null ? null : previous with { Previous = null });
-        Interlocked.CompareExchange(ref _first, grant, null);
         Volatile.Write(ref _newest, grant);
         return grant;
     }

@@ -25,6 +25,7 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
     {
         var (process, meta) = (node.Process, node.Stores.Meta);
         var meter = new ProcessMeter(node.Address, node.SessionAddress, coordinator.Role is not null, node.Stores.Disk, node.Time);
+        var log = node.CreateReader(NoStations.Instance, startsAnywhere: true);
         var role = new ProxyRole(new ProxyDependencies(
             Coordinator: coordinator.Client,
             Catalog: node.Catalog,
@@ -46,8 +47,9 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             {
                 Memory = process.Memory,
             },
-            Subscriptions = new SubscriptionSources(
-                node.CreateReader(NoStations.Instance, startsAnywhere: true), meta, process.Memory.Messages)
+            Log = log,
+            Room = process.Memory.Messages,
+            Subscriptions = new SubscriptionSources(log, meta, process.Memory.Messages)
             {
                 HasEntry = (channel, at, token) => node.Data.Log.ReadAsync(channel.Name, at, at.Next, token).AnyAsync(token),
             },

@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Events;
 using MiniMilvus.Host;
 using MiniMilvus.StreamingNode;
 
@@ -24,6 +25,7 @@ internal static class StreamingNodeWiring
             logger: process.Logs.CreateLogger<StreamingNodeRole>())
         {
             Objects = node.Data.Objects,
+            Reader = node.CreateReader(NoStations.Instance, startsAnywhere: true),
             KeepsLastMessage = node.Process.Plan is { HasBucket: true, HasLogStores: false },
         };
         node.Owners.Local = process.Hooks.Owner(role.Handler);

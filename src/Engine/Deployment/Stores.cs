@@ -61,13 +61,8 @@ internal sealed record Stores(
             return await OpenLogAsync(process, opener, meta, objects: null, ct);
         }
 
-        var objects = await opener.OpenObjectsAsync(meta, ct);
-        if (process.Options.Roles != Roles.Proxy) // A proxy reads and writes no segments.
-        {
-            objects = await ProbeIfNeededAsync(process, opener, meta, objects, ct);
-            await opener.RequireMarkAsync(meta, objects, ct);
-        }
-
+        var objects = await ProbeIfNeededAsync(process, opener, meta, await opener.OpenObjectsAsync(meta, ct), ct);
+        await opener.RequireMarkAsync(meta, objects, ct);
         return await OpenLogAsync(process, opener, meta, objects, ct);
     }
 

@@ -1,16 +1,34 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Proxy.Access;
 
 /// <summary>
-/// Enforces <c>partitionkey.isolation</c>: the filter of a search must select one value of the partition key. As in Milvus, queries and
-/// deletes are exempt, because clients get, count and delete rows by primary key alone.
+/// Enforces <c>partitionkey.isolation</c>: the filter of a search or a replacement must select one value of the partition key. As in
+/// Milvus, queries and deletes are exempt, because clients get, count and delete rows by primary key alone.
 /// </summary>
 internal static class TenantIsolation
 {
+    /// <summary>Says that the partition key is a value that changes, such as a status, and no tenant (S21).</summary>
+    public const string MovesProperty = "minimilvus.partitionkey.mutable";
+
     private const string Property = "partitionkey.isolation";
+
+    public static bool AllowsMoves(CollectionRecord collection) =>
+        bool.TryParse(collection.Properties.GetValueOrDefault(MovesProperty), out var allows) && allows;
+
+    /// <summary>The values of the partition key that a filter selects with <c>==</c> or <c>in</c>.</summary>
+    public static IEnumerable<PrimaryKey> TenantsNamedBy(FilterExpression filter) => filter switch
+    {
+        AndFilter all => all.Parts.SelectMany(TenantsNamedBy),
+        OrFilter any => any.Parts.SelectMany(TenantsNamedBy),
+        CompareFilter { Operator: CompareOperator.Equal, Right: ConstantOperand c } equality => TenantsIn(equality.Left, [c.Value]),
+        CompareFilter { Operator: CompareOperator.Equal, Left: ConstantOperand c } equality => TenantsIn(equality.Right, [c.Value]),
+        InFilter list => TenantsIn(list.Operand, list.Values),
+        _ => [],
+    };
 
     public static void Check(CollectionRecord collection, FilterExpression? filter)
     {
@@ -33,6 +51,10 @@ internal static class TenantIsolation
                 + $"expected {key.Name} == VALUE, joined to other conditions with 'and', found another condition on {key.Name}");
         }
     }
+
+    private static IEnumerable<PrimaryKey> TenantsIn(FilterOperand operand, IEnumerable<FilterValue> values) => values
+        .Where(value => IsKey(operand) && value.Kind is FilterValueKind.Int or FilterValueKind.Text)
+        .Select(value => value.Kind == FilterValueKind.Text ? new PrimaryKey(value.Text) : new PrimaryKey(value.Int));
 
     private static IEnumerable<FilterExpression> Conjuncts(FilterExpression? filter) => filter switch
     {

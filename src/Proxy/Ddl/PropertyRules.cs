@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Compatibility;
 using CoreSchema = MiniMilvus.Core.Schema.CollectionSchema;
 
@@ -27,6 +28,7 @@ internal sealed class PropertyRules(ILogger logger)
         RetentionPeriod.Check(properties);
         RequireInteger(properties, LoadProperties.CollectionReplicas);
         _ = (Flag(properties, AutoIdProperties.AllowInsert), Flag(properties, "collection.autocompaction.enabled"));
+        _ = Flag(properties, TenantIsolation.MovesProperty);
         if (Flag(properties, Dynamic) is { } isDynamic && isDynamic != schema.EnableDynamicField)
         {
             throw MiniMilvusException.Invalid(

@@ -3,9 +3,12 @@ using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Import.Formats;
-using MiniMilvus.Proxy.Writes;
+using MiniMilvus.Proxy.Ddl;
+using MiniMilvus.Segments.Keys;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 
@@ -85,7 +88,7 @@ internal sealed class ImportJob(
                 var writes = await writer.PrepareAsync(collection, _import.Part, chunk, rows, ct);
                 await writing;
                 Report(at, Files[at] with { Rows = rows });
-                writing = writer.WriteAsync(writes, ct);
+                writing = writer.WriteAsync(collection, writes, ct);
                 rows += chunk.Rows;
                 var skipped = chunk.Skipped.Except(listed).Take(ImportFields.SkippedMax - listed.Count).ToImmutableArray();
                 var unfilled = chunk.Unfilled.Except(listedFields).ToImmutableArray();
@@ -126,15 +129,33 @@ internal sealed class ImportJob(
     private async Task SealAsync(CancellationToken ct)
     {
         var hasOwnKeys = !collection.Schema.PrimaryKey.IsAutoId || AutoIdProperties.AllowsInsert(collection);
-        var conflict = await writer.Retry.RunAsync(
-            "checking imported keys", token => FlushedKeys.ReadAsync(objects, streaming, catalog, collection, CheckAsync, token), ct);
-        if (conflict is not null)
+        if (await writer.Retry.RunAsync("checking imported keys", CheckAsync, ct) is { } conflict)
         {
             throw MiniMilvusException.Invalid(conflict);
         }
 
-        async ValueTask<string?> CheckAsync(FlushedKeys flushed) =>
-            hasOwnKeys ? await new ImportedKeys(_import, flushed, place.Memory).FindConflictAsync(ct) : null;
+        async ValueTask<string?> CheckAsync(CancellationToken token)
+        {
+            var flushedAt = await FlushAsync(token);
+            return !hasOwnKeys ? null : await StoredKeys.ReadAsync(objects, catalog, collection.Id, flushedAt,
+                stored => new ImportedKeys(_import, stored, place.Memory).FindConflictAsync(token), token);
+        }
+    }
+
+    /// <returns>A timestamp up to which the files have every write.</returns>
+    private async ValueTask<Timestamp> FlushAsync(CancellationToken ct)
+    {
+        var flushes = await Task.WhenAll(collection.Channels.Select(
+            shard => streaming.AppendRepeatableAsync(shard, [new ManualFlushBody(collection.Id, [])], ct).AsTask()));
+        var flushedAt = flushes.Min(flush => flush.Tick);
+        var snapshot = catalog.Current;
+        while (!Catalog.Require(snapshot, collection.Database, collection.Id).Channels
+            .All(shard => snapshot.CheckpointOf(shard)?.Tick >= flushedAt))
+        {
+            snapshot = await catalog.ChangedAsync(snapshot.Revision, ct);
+        }
+
+        return flushedAt;
     }
 
     /// <summary>Where the collection accepts keys in place of generated ones, the key is an optional column like any other.</summary>

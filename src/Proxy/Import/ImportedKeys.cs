@@ -1,7 +1,7 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Proxy.Writes;
+using MiniMilvus.Segments.Keys;
 
 namespace MiniMilvus.Proxy.Import;
 
@@ -9,7 +9,7 @@ namespace MiniMilvus.Proxy.Import;
 /// Checks that publishing an import gives no key a second row (S17). Writes need not pause for this: one that follows an imported row
 /// replaces it, and one that precedes it is in the flushed files.
 /// </summary>
-internal sealed class ImportedKeys(ImportRecord import, FlushedKeys flushed, MemoryBudget memory)
+internal sealed class ImportedKeys(ImportRecord import, StoredKeys flushed, MemoryBudget memory)
 {
     /// <summary>The size of a key's hash in a set.</summary>
     private const int HashBytes = 20;
@@ -21,12 +21,12 @@ internal sealed class ImportedKeys(ImportRecord import, FlushedKeys flushed, Mem
     public async ValueTask<string?> FindConflictAsync(CancellationToken ct)
     {
         var partition = import.Part.Whole;
-        var coversAllPartitions = import.NamesNoPartition && flushed.Collection.IsLoaded;
         var parts = import.Parts.ToHashSet();
-        foreach (var shard in flushed.Segments.Where(s => coversAllPartitions || s.Partition.Whole == partition).GroupBy(s => s.Channel))
+        foreach (var shard in flushed.Segments.Where(s => import.NamesNoPartition || s.Partition.Whole == partition)
+            .GroupBy(s => s.Channel))
         {
             var imported = shard.Where(s => parts.Contains(s.Partition)).ToList();
-            var others = shard.Except(imported).Where(s => imported.Exists(own => FlushedKeys.MayHave(s, own.Keys))).ToList();
+            var others = shard.Except(imported).Where(s => imported.Exists(own => StoredKeys.MayHave(s, own.Keys))).ToList();
             var passes = (int)((imported.Sum(s => s.Rows) + PassRowsMax - 1) / PassRowsMax);
             for (var pass = 0; pass < passes; pass++)
             {
@@ -77,6 +77,8 @@ internal sealed class ImportedKeys(ImportRecord import, FlushedKeys flushed, Mem
         {
             null => $"expected each primary key ('{field}') once in the files, found {key} twice",
             { State: DdlState.Importing } => $"primary key {key} ('{field}') is also in the files of another running import",
+            var home when home.Id.Whole != import.Part.Whole => $"primary key {key} ('{field}') has a row in another partition; "
+                + "name the partition to import into",
             var home => $"primary key {key} ('{field}') already has a row in partition '{home.Name}'; "
                 + "an import replaces no rows, so delete them first, or insert the new ones",
         };

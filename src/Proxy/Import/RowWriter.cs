@@ -1,9 +1,10 @@
+using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Time;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Writes;
 
@@ -14,7 +15,7 @@ namespace MiniMilvus.Proxy.Import;
 /// again; what others took stays.
 /// </summary>
 internal sealed class RowWriter(
-    RowValidator validator, KeyGenerator generator, RowRouter router, ShardWriter writer, ProxyMetrics metrics, TimeProvider time)
+    RowValidator validator, KeyGenerator generator, RowRouter router, WriteRunner runner, ProxyMetrics metrics, TimeProvider time)
 {
     private static readonly TimeSpan s_pauseFirst = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_pauseMax = TimeSpan.FromSeconds(5);
@@ -40,10 +41,23 @@ internal sealed class RowWriter(
         }
     }
 
-    public async Task WriteAsync(IReadOnlyList<ShardWrite> writes, CancellationToken ct)
+    public async Task WriteAsync(CollectionRecord collection, IReadOnlyList<ShardWrite> writes, CancellationToken ct)
     {
-        await Task.WhenAll(writes.Select(w =>
-            Retry.RunAsync("appending rows of a file", token => writer.AppendOneAsync(w, token), ct).AsTask()));
+        await Task.WhenAll(writes.Select(write => Retry.RunAsync(
+            "appending rows of a file", token => runner.RunAsync(collection, new Plan(router, write), keyed: null, token), ct).AsTask()));
         metrics.Inserted(writes.Sum(w => (long)w.Rows));
+    }
+
+    /// <summary>The rows of one shard. Their keys are checked when all files are written (<see cref="ImportedKeys"/>).</summary>
+    private sealed class Plan(RowRouter router, ShardWrite write) : WritePlan
+    {
+        public override ValueTask<ImmutableArray<ShardWrite>> PlanAsync(
+            CollectionRecord collection, ImmutableArray<VChannel> shards, CancellationToken ct)
+        {
+            var inserts = write.Messages.Cast<InsertBody>().ToList();
+            return new(inserts[0].SchemaVersion == collection.Schema.Version
+                ? [write]
+                : router.Route(collection, inserts[0].Partition, Columns.Concat([.. inserts.Select(insert => insert.Rows)])));
+        }
     }
 }

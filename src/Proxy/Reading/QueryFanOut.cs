@@ -82,11 +82,7 @@ internal sealed class QueryFanOut(
     }
 
     /// <summary>An owner publishes a tick before it acknowledges the write, so a read at that tick needs no signal.</summary>
-    public void RecordWrite(VChannel shard, Timestamp tick)
-    {
-        Remember(shard.PChannel, tick);
-        floors.RecordWrite(shard.Collection, tick);
-    }
+    public void RecordWrite(VChannel shard, Timestamp tick) => Remember(shard.PChannel, tick);
 
     /// <summary>Asks the owners for their confirmed ticks, unless a log is known to have passed the timestamp (decision 25).</summary>
     /// <param name="fresh">Granted before this call, so the ticks cover all that was acked before any write below it began.</param>

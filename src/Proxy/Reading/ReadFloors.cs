@@ -17,32 +17,17 @@ namespace MiniMilvus.Proxy.Reading;
 //
 // A read that sees a write also sees those that were acked before that write began. This holds for a single timestamp and for a Strong cut,
 // and therefore for their maximum per shard. It would not hold for "10, 14": by then, write 11 may be acked and still in transit.
-//
-// For the same reason, a default read after this proxy has acked a write with tick 14 on the second shard does not simply run at "10, 14".
-// It asks the first log for its confirmed tick, as a Strong read does: that is 10 while write 11 is pending, and at least 11 afterwards.
 
-/// <summary>
-/// Remembers the floor of each collection: how far the reads through this proxy have seen each of its shards. Also remembers its last write
-/// through this proxy, which default reads must see (Q1).
-/// </summary>
+/// <summary>Remembers the floor of each collection: how far the reads through this proxy have seen each of its shards (Q1).</summary>
 internal sealed class ReadFloors(CatalogView catalog)
 {
     private readonly ConcurrentDictionary<CollectionId, ReadPoint> _floors = [];
-    private readonly ConcurrentDictionary<CollectionId, Timestamp> _lastWrites = [];
 
     public ReadPoint Of(CollectionRecord collection) => _floors.GetValueOrDefault(collection.Id, ReadPoint.AtLeast(Timestamp.Zero));
 
-    public Timestamp LastWriteOf(CollectionRecord collection) => _lastWrites.GetValueOrDefault(collection.Id);
-
-    public void RecordWrite(CollectionId collection, Timestamp tick)
-    {
-        ForgetDropped(_lastWrites, collection);
-        _lastWrites.AddOrUpdate(collection, static (_, now) => now, static (_, known, now) => Timestamp.Later(known, now), tick);
-    }
-
     public void Raise(CollectionRecord collection, ReadPoint read)
     {
-        ForgetDropped(_floors, collection.Id);
+        ForgetDropped(collection.Id);
         if (_floors.GetValueOrDefault(collection.Id) != read) // Most reads repeat the floor, and need not take a lock.
         {
             _floors.AddOrUpdate(collection.Id, _ => read.Max(read, collection), (_, known) => known.Max(read, collection));
@@ -52,17 +37,17 @@ internal sealed class ReadFloors(CatalogView catalog)
     /// <summary>Whether the next read may go to a replica that is behind the floor.</summary>
     public bool IsReplicated(CollectionRecord collection) => collection.Channels.Any(c => catalog.Current.ReplicasOf(c).Length > 1);
 
-    /// <summary>Bounds a table when a collection is added to it.</summary>
-    private void ForgetDropped<T>(ConcurrentDictionary<CollectionId, T> table, CollectionId added)
+    /// <summary>Bounds the table when a collection is added to it.</summary>
+    private void ForgetDropped(CollectionId added)
     {
-        if (table.ContainsKey(added) || table.Count <= 2 * catalog.Current.Collections.Count)
+        if (_floors.ContainsKey(added) || _floors.Count <= 2 * catalog.Current.Collections.Count)
         {
             return;
         }
 
-        foreach (var dropped in table.Keys.Where(id => catalog.Current.FindCollection(id) is null))
+        foreach (var dropped in _floors.Keys.Where(id => catalog.Current.FindCollection(id) is null))
         {
-            table.TryRemove(dropped, out _);
+            _floors.TryRemove(dropped, out _);
         }
     }
 }

@@ -40,7 +40,7 @@ internal readonly record struct ConsistencyRequest(ConsistencyLevel Level, ulong
 /// <summary>
 /// Chooses the guarantee timestamp of a read by Milvus's rules. The consistency level is the request's, or the collection's if the request
 /// asks for the default. Without a level, the timestamps 0, 1 and 2 mean Strong, Eventually and Bounded. Strong takes a fresh timestamp
-/// from the oracle. A default read of a Bounded or Session collection also sees the writes that this proxy has acknowledged.
+/// from the oracle. A read that names no level is Strong, unless its collection is Eventually.
 /// </summary>
 internal sealed class ReadTimestampResolver(
     ITimestampOracle oracle, QueryFanOut reader, ReadFloors floors, ProxyOptions options, TimeProvider time)
@@ -86,8 +86,9 @@ internal sealed class ReadTimestampResolver(
             guarantee = Timestamp.Later(await reader.FindLastTickAsync(collection, ct), Timestamp.FromUnixMilliseconds(now));
         }
 
-        // Read no earlier than the last completed import, or only some of its rows might be visible (S12).
-        return collection.Partitions.Aggregate(guarantee,
+        // Read no earlier than the last completed import, or only some of its rows might be visible (S12). Likewise, a read before a change
+        // of the time to live would see rows that had expired by then (S23).
+        return collection.Partitions.Aggregate(Timestamp.Later(guarantee, TimeToLive.ChangedAt(collection)),
             (at, p) => p.Id.IsPart && p.State == DdlState.Created ? Timestamp.Later(at, p.CreatedAt) : at);
     }
 
@@ -143,18 +144,12 @@ internal sealed class ReadTimestampResolver(
         }
 
         var floor = own.Max(floors.Of(collection), collection);
-        var isFresh = IsFresh(request, collection);
-        if (isFresh)
-        {
-            floor = await IncludeWritesAsync(floor, request, collection, ct);
-        }
-
         if (level != ConsistencyLevel.Bounded)
         {
             await reader.RefreshTicksAsync(collection, ct);
         }
 
-        var needsFloor = isFresh || level == ConsistencyLevel.Bounded;
+        var needsFloor = level == ConsistencyLevel.Bounded;
         if (floor.Cut.IsNone || request.NeedsOneTimestamp)
         {
             return needsFloor ? ReadPoint.AtLeast(floor.Timestamp) : own;
@@ -172,21 +167,6 @@ internal sealed class ReadTimestampResolver(
             : own;
     }
 
-    /// <summary>Raises a floor to the last write that this proxy has acknowledged, without waiting for pending writes.</summary>
-    private async ValueTask<ReadPoint> IncludeWritesAsync(
-        ReadPoint floor, ConsistencyRequest request, CollectionRecord collection, CancellationToken ct)
-    {
-        // The first timestamp that this process was granted covers the writes from before its restart.
-        var lastWrite = Timestamp.Later(floors.LastWriteOf(collection), _clock.FirstGrant);
-        if (floor.Cut.IsNone && floor.Timestamp >= lastWrite)
-        {
-            return floor;
-        }
-
-        var cut = request.NeedsOneTimestamp ? ReadCut.None : await reader.FindCutAsync(collection, lastWrite, ct);
-        return floor.Max(new ReadPoint(lastWrite, cut), collection);
-    }
-
     /// <summary>
     /// Whether the request names no level, and the collection's level alone would let it miss an acknowledged write. The Node SDK says
     /// "no level" by repeating the collection's, without the timestamp that the other clients send with Bounded.
@@ -201,6 +181,7 @@ internal sealed class ReadTimestampResolver(
     private static ConsistencyLevel LevelOf(ConsistencyRequest request, CollectionRecord collection) =>
         (request.UseDefault ? collection.Consistency : request.Level) switch
         {
+            _ when IsFresh(request, collection) => ConsistencyLevel.Strong,
             ConsistencyLevel.Strong when request is { UseDefault: false, Timestamp: > 0 } => request.Timestamp switch
             {
                 1 => ConsistencyLevel.Eventually,

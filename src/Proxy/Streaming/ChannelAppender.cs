@@ -17,12 +17,12 @@ namespace MiniMilvus.Proxy.Streaming;
 /// <remarks>
 /// A Fenced error means that nothing was written, and the append is sent to the next owner. If the reply is lost, the append is resent
 /// under the same id, which any owner can deduplicate. The outcome is unknown only if no owner can resolve it in time. Timetick signals
-/// have no side effects and are always safe to retry.
+/// and the other requests write nothing, and are always safe to retry.
 /// </remarks>
 /// <param name="client">A random id that is unique to this client.</param>
 public sealed class ChannelAppender(
     IAssignmentResolver resolver, long client, ProxyOptions options, TimeProvider time, IStationSink stations,
-    ILoggerFactory loggers) : IStreamingClient
+    ILoggerFactory loggers) : IWriteClient
 {
     private readonly ILogger _logger = new RetryLogger(loggers.CreateLogger<ChannelAppender>(), time);
 
@@ -30,11 +30,14 @@ public sealed class ChannelAppender(
     private readonly ConcurrentDictionary<PChannel, Timestamp> _lastTicks = [];
     private long _number;
 
-    public ValueTask<AppendResult> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct) =>
-        AppendKeyedAsync(channel, messages, null, ct);
+    public async ValueTask<Written> AppendAsync(VChannel channel, ImmutableArray<MessageBody> messages, CancellationToken ct)
+    {
+        var outcome = await WriteAsync(channel, messages, condition: null, key: null, ct);
+        return outcome is Stale stale ? throw stale.ToError() : (Written)outcome;
+    }
 
-    public async ValueTask<AppendResult> AppendKeyedAsync(
-        VChannel channel, ImmutableArray<MessageBody> messages, AppendKey? key, CancellationToken ct)
+    public async ValueTask<AppendOutcome> WriteAsync(
+        VChannel channel, ImmutableArray<MessageBody> messages, AppendCondition? condition, AppendKey? key, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(options.AppendTimeout, time);
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
@@ -42,6 +45,7 @@ public sealed class ChannelAppender(
         var attempt = new AppendAttempt(new AppendId(client, Interlocked.Increment(ref _number)))
         {
             Trace = Activity.Current is { Recorded: true } call ? call.Context : default,
+            Condition = condition,
             Key = key,
         };
         var began = time.GetTimestamp();
@@ -57,15 +61,18 @@ public sealed class ChannelAppender(
                 var sent = stations.IsEnabled ? time.GetTimestamp() : 0;
                 try
                 {
-                    var result = await handler.AppendAsync(channel.PChannel, assignment.Term, channel, messages, attempt, bounded.Token);
-                    RememberTick(channel.PChannel, result.Tick);
-                    if (stations.IsEnabled && result.IsWritten)
+                    var outcome = await handler.AppendAsync(channel.PChannel, assignment.Term, channel, messages, attempt, bounded.Token);
+                    if (outcome is Written { Tick.Value: > 0 } written)
                     {
-                        stations.Emit(new StationEvent(
-                            Station.ChannelAppender, channel.Name, result.Tick, result.Position, messages.Length) { At = sent });
+                        RememberTick(channel.PChannel, written.Tick);
+                        if (stations.IsEnabled)
+                        {
+                            stations.Emit(new StationEvent(
+                                Station.ChannelAppender, channel.Name, written.Tick, written.Position, messages.Length) { At = sent });
+                        }
                     }
 
-                    return result;
+                    return outcome;
                 }
                 catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
                 {
@@ -106,8 +113,30 @@ public sealed class ChannelAppender(
     public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp wanted, CancellationToken ct) =>
         RequestTickAsync(channel, (owner, term, token) => owner.GetConfirmedTickAsync(channel, term, wanted, token), ct);
 
+    public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, AppendKey key, CancellationToken ct) =>
+        AskAsync(shard.PChannel, "lookup of a receipt", (owner, term, token) => owner.FindReceiptAsync(shard, term, key, token), ct);
+
+    public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, KeyClaim claim, CancellationToken ct) =>
+        AskAsync(shard.PChannel, "check of keys", (owner, term, token) => owner.CheckKeysAsync(shard, term, claim, token), ct);
+
+    public async ValueTask ReserveAsync(VChannel shard, Turn turn, CancellationToken ct) =>
+        await AskAsync(shard.PChannel, "reservation of a turn", async (owner, term, token) =>
+        {
+            await owner.ReserveAsync(shard, term, turn, token);
+            return true;
+        }, ct);
+
     private async ValueTask<Timestamp> RequestTickAsync(
         PChannel channel, Func<IStreamingHandler, Term, CancellationToken, ValueTask<Timestamp>> request, CancellationToken ct)
+    {
+        var tick = await AskAsync(channel, "timetick signal", request, ct);
+        RememberTick(channel, tick);
+        return tick;
+    }
+
+    /// <summary>Sends a request that writes nothing, so it can be repeated.</summary>
+    private async ValueTask<T> AskAsync<T>(
+        PChannel channel, string name, Func<IStreamingHandler, Term, CancellationToken, ValueTask<T>> request, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(options.AppendTimeout, time);
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
@@ -118,16 +147,14 @@ public sealed class ChannelAppender(
                 var (assignment, handler) = await resolver.ResolveAsync(channel, bounded.Token);
                 try
                 {
-                    var tick = await request(handler, assignment.Term, bounded.Token);
-                    RememberTick(channel, tick);
-                    return tick;
+                    return await request(handler, assignment.Term, bounded.Token);
                 }
                 catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
                 {
                     await GiveUpOwnerAsync(assignment, attempt, e, bounded.Token);
                 }
                 catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.OutcomeUnknown
-                    && e.Reason != ErrorReason.DiskFull && attempt < options.AppendAttemptsMax)
+                    && e.Reason is not (ErrorReason.DiskFull or ErrorReason.CannotDeduplicate) && attempt < options.AppendAttemptsMax)
                 {
                     await Task.Delay(options.SignalRetryDelay, time, bounded.Token);
                 }
@@ -135,11 +162,11 @@ public sealed class ChannelAppender(
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
-            throw MiniMilvusException.Unavailable($"timetick signal to {channel}: no reply within {options.AppendTimeout}", e);
+            throw MiniMilvusException.Unavailable($"{name} to {channel}: no reply within {options.AppendTimeout}", e);
         }
-        catch (MiniMilvusException e) when (e.Kind == ErrorKind.OutcomeUnknown)
+        catch (MiniMilvusException e) when (e is { Kind: ErrorKind.OutcomeUnknown, Reason: not ErrorReason.CannotDeduplicate })
         {
-            throw MiniMilvusException.Unavailable($"timetick signal to {channel}: {e.Message}", e);
+            throw MiniMilvusException.Unavailable($"{name} to {channel}: {e.Message}", e);
         }
     }
 

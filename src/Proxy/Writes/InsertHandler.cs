@@ -1,13 +1,13 @@
-using System.Collections.Immutable;
+using System.Collections;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
@@ -21,17 +21,7 @@ namespace MiniMilvus.Proxy.Writes;
 /// Station 1: handles insert and upsert requests. Rows are validated (station 2), given primary keys, routed (3) and appended (4).
 /// </summary>
 internal sealed class InsertHandler(
-    Catalog catalog,
-    KeyGenerator generator,
-    RowValidator validator,
-    RowRouter router,
-    ShardWriter writer,
-    RowLocks locks,
-    KeyGuard guard,
-    PartialUpdate partialUpdate,
-    Replacement replacement,
-    ProxyMetrics metrics,
-    IStationSink stations)
+    PlanServices services, RowValidator validator, WriteRunner runner, RowLocks locks, ITimestampOracle oracle, ProxyMetrics metrics)
 {
     /// <param name="mayReplace">Whether the caller may replace the row of an existing key.</param>
     public async ValueTask<MutationResult> InsertAsync(WriteCall call, InsertRequest request, bool mayReplace, CancellationToken ct)
@@ -44,50 +34,38 @@ internal sealed class InsertHandler(
     private async ValueTask<MutationResult> InsertAsync(
         CollectionRecord collection, InsertRequest request, bool mayReplace, KeyedRequest? keyed, CancellationToken ct)
     {
-        Emit(Station.InsertHandler, collection, request.NumRows);
+        services.Emit(Station.InsertHandler, collection, request.NumRows);
         var keyRule = AutoIdProperties.AllowsInsert(collection) || SuppliedKeys.AreIn(request) ? KeyRule.Either : KeyRule.BySchema;
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
-        Emit(Station.RowValidator, collection, rows.Count);
-        await generator.ReserveAsync(collection, rows.Keys, ct);
-        var (keys, result) = rows.Keys is { } given ? (given, []) : await NewKeysAsync(collection, keyed, rows.Count, ct);
-        var writes = router.Route(collection, Partition(collection, request.PartitionName), Batch(collection, rows, keys));
-        Emit(Station.RowRouter, collection, rows.Count);
+        services.Emit(Station.RowValidator, collection, rows.Count);
+        await services.Generator.ReserveAsync(collection, rows.Keys, ct);
+        var (keys, result) = rows.Keys is { } given ? (given, []) : await services.Generator.NewAsync(collection, rows.Count, keyed, ct);
+        var batch = Batch(collection, rows, keys);
+        KeyScope? scope = null;
         if (rows.Keys is not null && !RestoredRows.AreIn(request))
         {
             // S17. A generated key has no row to replace.
-            KeyColumns.RequireDistinct("insert", collection.Schema.PrimaryKey, keys);
+            batch = RepeatedKeys.Collapse(collection.Schema, batch);
+            scope = KeyGuard.ScopeOfInsert(collection, request.PartitionName, mayReplace);
             await locks.WaitAsync(collection.Id, keys, ct);
-            await RequireUnambiguousAsync(collection, request.PartitionName, keys, ct);
-            writes = await guard.RequireReplaceableAsync(collection, RowRouter.WithImpliedDeletes(writes), mayReplace, ct);
         }
 
-        writes = keyed?.Attach(collection.Channels, writes, _ => result) ?? writes;
-        var tick = await writer.WriteAsync(collection, writes, IsSchemaBound(collection, request.SchemaTimestamp), ct);
-        metrics.Inserted(keyed is { IsRepeat: true } ? 0 : rows.Count);
-        return Result(keys, tick, isUpsert: false);
+        var plan = new InsertPlan(services, new RowWrite(request.PartitionName, batch, result), scope)
+        {
+            IsSchemaBound = IsSchemaBound(collection, request.SchemaTimestamp),
+        };
+        var done = await runner.RunAsync(collection, plan, keyed, ct);
+        metrics.Inserted(keyed is { IsRepeat: true } ? 0 : batch.Count);
+        return Result(keys, done.Tick, isUpsert: false);
     }
 
-    private async ValueTask<(Column Keys, byte[] Result)> NewKeysAsync(
-        CollectionRecord collection, KeyedRequest? keyed, int rows, CancellationToken ct) => keyed is null
-            ? (await generator.NewAsync(collection, rows, ct), [])
-            : await generator.NewRepeatableAsync(collection, keyed.Spread(rows, collection.Channels.Length), null, ct);
-
-    private async ValueTask<(Column Keys, byte[] Result)> NewKeysAsync(
-        CollectionRecord collection, KeyedRequest? keyed, Column oldKeys, CancellationToken ct) => keyed is null
-            ? (await generator.NewBesideAsync(collection, oldKeys, ct), [])
-            : await generator.NewRepeatableAsync(collection, RepeatableIds.ShardsOf(collection, oldKeys), null, ct);
-
-    /// <summary>
-    /// One atomic append per shard: the delete of the given keys, then the new rows (S6). With an auto-id key a full upsert gives the rows
-    /// new keys, as in Milvus. Rows with the same keys in other partitions are not affected.
-    /// </summary>
     public async ValueTask<MutationResult> UpsertAsync(WriteCall call, UpsertRequest request, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
         var isPartial = IsPartial(request);
         if (isPartial)
         {
-            await catalog.FreshAsync(ct); // A stale catalog could hide imported rows (S12), and no shard would detect that.
+            await services.Catalog.FreshAsync(ct); // A stale catalog could hide imported rows (S12), and no shard would detect that.
         }
 
         return await WithCollectionAsync(call.Database, request.CollectionName, request.SchemaTimestamp,
@@ -99,32 +77,26 @@ internal sealed class InsertHandler(
     private async ValueTask<MutationResult> UpsertAsync(
         CollectionRecord collection, UpsertRequest request, bool isPartial, KeyedRequest? keyed, CancellationToken ct)
     {
-        Emit(Station.InsertHandler, collection, request.NumRows);
+        services.Emit(Station.InsertHandler, collection, request.NumRows);
         var operations = new FieldOperations(collection.Schema, request);
         var filter = ReplaceFilterOf(collection, request, isPartial);
         if (filter is not null && request is { NumRows: 0, FieldsData: [] })
         {
-            var (at, deleted) = await replacement.WriteAsync(
-                collection, request.PartitionName, filter, () => [], isSchemaBound: false, keyed, ct);
-            return Replaced(KeyColumns.Of(collection.Schema.PrimaryKey, []), at, deleted, keyed);
+            return await ReplaceAsync(collection, request, filter, write: null, givenKeys: null, keyed, ct);
         }
 
-        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, KeyRule.Given, isPartial, ct);
-        Emit(Station.RowValidator, collection, rows.Count);
-        await generator.ReserveAsync(collection, rows.Keys, ct);
-        var oldKeys = rows.Keys ?? throw MiniMilvusException.Internal("an upsert passed validation without keys");
-        KeyColumns.RequireDistinct("upsert", collection.Schema.PrimaryKey, oldKeys);
-        MutationResult result;
-        if (isPartial)
+        var keyRule = filter is not null && collection.Schema.PrimaryKey.IsAutoId ? KeyRule.Either : KeyRule.Given;
+        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial, ct);
+        services.Emit(Station.RowValidator, collection, rows.Count);
+        if (rows.Keys is not null)
         {
-            var (keys, tick) = await partialUpdate.UpsertAsync(collection, request.PartitionName, rows, operations, keyed, ct);
-            result = Result(keys, tick, isUpsert: true);
-        }
-        else
-        {
-            result = await OverwriteAsync(collection, request, oldKeys, rows, filter, keyed, ct);
+            await services.Generator.ReserveAsync(collection, rows.Keys, ct);
+            RepeatedKeys.RequireNone(collection.Schema, rows.Keys);
         }
 
+        var result = isPartial
+            ? await MergeAsync(collection, request, rows, operations, keyed, ct)
+            : await OverwriteAsync(collection, request, rows, filter, keyed, ct);
         metrics.Inserted(keyed is { IsRepeat: true } ? 0 : rows.Count);
         return result;
     }
@@ -148,61 +120,79 @@ internal sealed class InsertHandler(
             ?? throw MiniMilvusException.Invalid("upsert: expected a replace filter, found an empty one");
     }
 
-    private async ValueTask<MutationResult> OverwriteAsync(
-        CollectionRecord collection, UpsertRequest request, Column oldKeys, ValidRows rows, FilterExpression? filter, KeyedRequest? keyed,
+    private async ValueTask<MutationResult> MergeAsync(
+        CollectionRecord collection, UpsertRequest request, ValidRows rows, FieldOperations operations, KeyedRequest? keyed,
         CancellationToken ct)
     {
-        var partition = Partition(collection, request.PartitionName);
-        var (keys, result) = collection.Schema.PrimaryKey.IsAutoId ? await NewKeysAsync(collection, keyed, oldKeys, ct) : (oldKeys, []);
-        var writes = Route(keys);
-        Emit(Station.RowRouter, collection, rows.Count);
-        await locks.WaitAsync(collection.Id, oldKeys, ct);
-        await RequireUnambiguousAsync(collection, request.PartitionName, oldKeys, ct);
-        var isSchemaBound = IsSchemaBound(collection, request.SchemaTimestamp);
-        if (filter is null)
+        using var held = await locks.AcquireAsync(collection.Id, rows.Keys!, ct);
+        var plan = new PartialUpsertPlan(services, request.PartitionName, rows, operations, keyed)
         {
-            return Result(keys, await writer.WriteAsync(collection, writes, isSchemaBound, ct), isUpsert: true);
-        }
-
-        var (tick, deleted) = await replacement.WriteAsync(
-            collection, request.PartitionName, filter, RouteRound, isSchemaBound, keyed, ct);
-        return Replaced(keys, tick, deleted, keyed);
-
-        ImmutableArray<ShardWrite> Route(Column newKeys)
-        {
-            var routed = router.RouteUpsert(collection, partition, oldKeys, Batch(collection, rows, newKeys), ifUnchangedSince: null);
-            return keyed?.Attach(collection.Channels, routed, _ => result) ?? routed;
-        }
-
-        // A replacement may be written more than once. Generated keys must then be those of the receipts, and replace their own rows.
-        ImmutableArray<ShardWrite> RouteRound()
-        {
-            if (!collection.Schema.PrimaryKey.IsAutoId)
-            {
-                return writes;
-            }
-
-            if (keyed is { IsRepeat: true })
-            {
-                writes = Route(RepeatableIds.Restore(keyed, collection, RepeatableIds.ShardsOf(collection, oldKeys), keys));
-            }
-
-            return RowRouter.WithImpliedDeletes(writes);
-        }
+            IsSchemaBound = IsSchemaBound(collection, request.SchemaTimestamp),
+        };
+        var done = await runner.RunAsync(collection, plan, keyed, ct);
+        return Result(plan.Keys, done.Tick, isUpsert: true);
     }
 
-    private MutationResult Replaced(Column keys, Timestamp tick, int deleted, KeyedRequest? keyed)
+    private async ValueTask<MutationResult> OverwriteAsync(
+        CollectionRecord collection, UpsertRequest request, ValidRows rows, FilterExpression? filter, KeyedRequest? keyed,
+        CancellationToken ct)
     {
-        metrics.Deleted(keyed is { IsRepeat: true } ? 0 : deleted);
-        return Result(keys, tick, isUpsert: true, deleted);
+        var (keys, result) = await KeysOfUpsertAsync(collection, request.PartitionName, rows, keyed, ct);
+        var write = new RowWrite(request.PartitionName, Batch(collection, rows, keys), result);
+        await locks.WaitAsync(collection.Id, keys, ct);
+        if (filter is not null)
+        {
+            return await ReplaceAsync(collection, request, filter, write, rows.Keys, keyed, ct);
+        }
+
+        var plan = new UpsertPlan(services, write) { IsSchemaBound = IsSchemaBound(collection, request.SchemaTimestamp) };
+        return Result(keys, (await runner.RunAsync(collection, plan, keyed, ct)).Tick, isUpsert: true);
     }
 
-    private async ValueTask RequireUnambiguousAsync(CollectionRecord collection, string partitionName, Column keys, CancellationToken ct)
+    /// <summary>
+    /// With auto id, a key that has a row is kept, so that a repeat doubles nothing. Any other key is a placeholder for a generated one.
+    /// </summary>
+    private async ValueTask<(Column Keys, byte[] Result)> KeysOfUpsertAsync(
+        CollectionRecord collection, string partitionName, ValidRows rows, KeyedRequest? keyed, CancellationToken ct)
     {
-        if (partitionName.Length == 0)
+        if (rows.Keys is not { } given)
         {
-            await guard.RequireNoOtherPartitionAsync(collection, Partition(collection, partitionName), keys, ct);
+            return await services.Generator.NewAsync(collection, rows.Count, keyed, ct);
         }
+
+        if (!collection.Schema.PrimaryKey.IsAutoId)
+        {
+            return (given, []);
+        }
+
+        var scope = KeyGuard.ScopeOfUpsert(collection, partitionName) | KeyScope.OwnPartition;
+        var claim = new KeyClaim(Catalog.WrittenPartition(collection, partitionName), given, Tenants: null, scope);
+        var isNew = new BitArray(rows.Count, defaultValue: true);
+        foreach (var row in await services.Guard.FindTakenAsync(collection, claim, ct))
+        {
+            isNew[row] = false;
+        }
+
+        return await services.Generator.NewWhereAsync(collection, given, isNew, keyed, ct);
+    }
+
+    private async ValueTask<MutationResult> ReplaceAsync(
+        CollectionRecord collection, UpsertRequest request, FilterExpression filter, RowWrite? write, Column? givenKeys,
+        KeyedRequest? keyed, CancellationToken ct)
+    {
+        // Replacements of one document queue in their proxy, which spares them a round.
+        var field = collection.Schema.PrimaryKey;
+        var footprint = Footprints.Of(filter, Catalog.WrittenPartition(collection, request.PartitionName));
+        var queue = new StringColumn(field.Id, new[] { $"\0{string.Join(' ', footprint.Terms)}" });
+        using var held = await locks.AcquireAsync(collection.Id, queue, ct);
+        var plan = new ReplacePlan(services, request.PartitionName, filter, write, givenKeys, keyed)
+        {
+            IsSchemaBound = write is not null && IsSchemaBound(collection, request.SchemaTimestamp),
+        };
+        var done = await runner.RunAsync(collection, plan, keyed, ct);
+        var tick = done.Tick == Timestamp.Zero ? (await oracle.AllocateTimestampsAsync(1, ct)).First : done.Tick;
+        metrics.Deleted(keyed is { IsRepeat: true } ? 0 : done.Deleted);
+        return Result(write?.Rows.PrimaryKeyColumn ?? KeyColumns.Of(field, []), tick, isUpsert: true, done.Deleted);
     }
 
     /// <summary>
@@ -225,7 +215,7 @@ internal sealed class InsertHandler(
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.Invalid or ErrorKind.NotFound && e.Reason != ErrorReason.PartlyApplied)
         {
-            if (ReferenceEquals(await catalog.FreshCollectionAsync(database, name, ct), cached))
+            if (ReferenceEquals(await services.Catalog.FreshCollectionAsync(database, name, ct), cached))
             {
                 throw;
             }
@@ -241,11 +231,11 @@ internal sealed class InsertHandler(
 
     private async ValueTask<CollectionRecord> CollectionAsync(string database, string name, ulong schemaTimestamp, CancellationToken ct)
     {
-        var collection = await catalog.CollectionAsync(database, name, ct);
+        var collection = await services.Catalog.CollectionAsync(database, name, ct);
         if (schemaTimestamp > collection.UpdatedAt.Value)
         {
             // The client has a newer schema than the cached one.
-            collection = await catalog.FreshCollectionAsync(database, name, ct);
+            collection = await services.Catalog.FreshCollectionAsync(database, name, ct);
         }
 
         // A timestamp that is still newer belongs to a different collection that previously had this name or alias.
@@ -255,9 +245,6 @@ internal sealed class InsertHandler(
                 $"collection '{name}': the request was built for the schema of {schemaTimestamp}, "
                 + $"but it changed at {collection.UpdatedAt.Value}; describe the collection again");
     }
-
-    public static PartitionId Partition(CollectionRecord collection, string name) =>
-        Catalog.Partition(collection, name.Length > 0 ? name : CollectionRecord.DefaultPartition).Id;
 
     private static RowBatch Batch(CollectionRecord collection, ValidRows rows, Column keys) =>
         new(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]);
@@ -274,12 +261,4 @@ internal sealed class InsertHandler(
         Timestamp = tick.Value,
         SuccIndex = { Enumerable.Range(0, keys.Count).Select(i => (uint)i) },
     };
-
-    private void Emit(Station station, CollectionRecord collection, long rows)
-    {
-        if (stations.IsEnabled)
-        {
-            stations.Emit(new StationEvent(station, collection.Channels[0].Name, Timestamp.Zero, LogPosition.Beginning, rows));
-        }
-    }
 }

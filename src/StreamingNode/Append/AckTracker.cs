@@ -29,7 +29,7 @@ internal sealed class AckTracker(
                     await AckAsync(append);
                     break;
                 case UnackedDuplicate duplicate:
-                    duplicate.Done.TrySetResult(new AppendResult(duplicate.First.Tick, default, []) { Earlier = duplicate.First.Receipt });
+                    duplicate.Done.TrySetResult(new Repeated(duplicate.First.Tick, duplicate.First.Receipt));
                     break;
                 case UnackedTick tick:
                     Publish(tick.Tick);
@@ -68,7 +68,7 @@ internal sealed class AckTracker(
             stations.Emit(new StationEvent(Station.AckTracker, channel.Name, last.TimeTick, last.Position, append.Messages.Length));
         }
 
-        append.Done?.TrySetResult(new AppendResult(last.TimeTick, last.Position, append.Sealed));
+        append.Done?.TrySetResult(new Written(last.TimeTick, last.Position, append.Sealed));
     }
 
     private void Publish(Timestamp tick)

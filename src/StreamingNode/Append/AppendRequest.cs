@@ -10,7 +10,8 @@ namespace MiniMilvus.StreamingNode.Append;
 internal abstract record SequencerRequest;
 
 internal sealed record AppendRequest(
-    VChannel Channel, ImmutableArray<MessageBody> Bodies, AppendAttempt Attempt, TaskCompletionSource<AppendResult> Done) : SequencerRequest
+    VChannel Channel, ImmutableArray<MessageBody> Bodies, AppendAttempt Attempt, TaskCompletionSource<AppendOutcome> Done)
+    : SequencerRequest
 {
     /// <summary>The registration for which the request was parked. Its failure rejects this request and no later one.</summary>
     public Task Registration { get; init; } = Task.CompletedTask;
@@ -19,8 +20,7 @@ internal sealed record AppendRequest(
     /// True if the request writes rows, deletes or an idempotency key. Control messages are exempt because they are small and may be needed
     /// to free space: the log cannot be truncated without flushes, drops and each collection's first message.
     /// </summary>
-    public bool IsSubjectToBackpressure =>
-        Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody { IsImplied: false });
+    public bool IsSubjectToBackpressure => Attempt.Key is not null || Bodies.Any(b => b is InsertBody or DeleteBody);
 
     /// <summary>Only such requests are rejected when memory is full, because deletes are the way to free it (Q15).</summary>
     public bool AddsRows => Bodies.Any(b => b is InsertBody);
@@ -50,10 +50,10 @@ internal abstract record UnackedItem;
 /// <param name="Durable">Completes when these and all earlier messages are durable.</param>
 internal sealed record UnackedAppend(
     ImmutableArray<(LogMessage Message, int Bytes)> Messages, Task Durable, ImmutableArray<SegmentId> Sealed,
-    TaskCompletionSource<AppendResult>? Done) : UnackedItem;
+    TaskCompletionSource<AppendOutcome>? Done) : UnackedItem;
 
 /// <summary>A request whose idempotency key is already in the log. It is answered once the original append is durable.</summary>
-internal sealed record UnackedDuplicate(LoggedReceipt First, TaskCompletionSource<AppendResult> Done) : UnackedItem;
+internal sealed record UnackedDuplicate(LoggedReceipt First, TaskCompletionSource<AppendOutcome> Done) : UnackedItem;
 
 /// <param name="BeginSave">Called when all earlier appends are acked.</param>
 internal sealed record UnackedCheckpoint(Action BeginSave) : UnackedItem;

@@ -68,7 +68,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
 
     public void Remove(ChannelOwner owner) => _owners.TryRemove(new KeyValuePair<PChannel, ChannelOwner>(owner.Assignment.Channel, owner));
 
-    public async ValueTask<AppendResult> AppendAsync(
+    public async ValueTask<AppendOutcome> AppendAsync(
         PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages, AppendAttempt attempt, CancellationToken ct)
     {
         if (channel.PChannel != pchannel)
@@ -78,8 +78,8 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
 
         var owner = await WaitForOwnerBeforeAppendAsync(pchannel, term, ct);
         var acceptedAt = stations.IsEnabled ? time.GetTimestamp() : 0;
-        var result = await owner.AppendAsync(channel, messages, attempt, ct);
-        if (stations.IsEnabled && result.IsWritten)
+        var outcome = await owner.AppendAsync(channel, messages, attempt, ct);
+        if (stations.IsEnabled && outcome is Written { Tick.Value: > 0 } result)
         {
             stations.Emit(new StationEvent(Station.AppendService, pchannel.Name, result.Tick, result.Position, messages.Length)
             {
@@ -87,7 +87,25 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
             });
         }
 
-        return result;
+        return outcome;
+    }
+
+    public async ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct)
+    {
+        var owner = await WaitForOwnerAsync(shard.PChannel, term, ct);
+        return await owner.FindReceiptAsync(key, ct);
+    }
+
+    public async ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct)
+    {
+        var owner = await WaitForOwnerAsync(shard.PChannel, term, ct);
+        return await owner.CheckKeysAsync(shard, claim, ct);
+    }
+
+    public async ValueTask ReserveAsync(VChannel shard, Term term, Turn turn, CancellationToken ct)
+    {
+        var owner = await WaitForOwnerAsync(shard.PChannel, term, ct);
+        owner.Turns.Reserve(shard, turn);
     }
 
     public async ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct)

@@ -10,6 +10,7 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
+using MiniMilvus.StreamingNode.Keys;
 using MiniMilvus.StreamingNode.Recovery;
 using MiniMilvus.StreamingNode.Tail;
 using MiniMilvus.StreamingNode.Ticks;
@@ -65,6 +66,13 @@ internal sealed class ChannelOwner : IAsyncDisposable
     public double SubscriptionHoldUsed { get; set; }
 
     public RecoveryCheckpointer? Checkpointer { get; private set; }
+
+    public KeyOwners Keys { get; private set; } = null!;
+
+    public Turns Turns { get; private set; } = null!;
+
+    /// <summary>If null, only the keys of the shards that were created in this term are known.</summary>
+    public KeyLoader? KeyLoader { get; set; }
 
     /// <summary>Completes when the owner stops. If it failed, the task holds the first error.</summary>
     public Task Running => _running;
@@ -130,10 +138,10 @@ internal sealed class ChannelOwner : IAsyncDisposable
             owner.Checkpointer =
                 checkpoints is null ? null : new RecoveryCheckpointer(channel, recovery, checkpoints, owner._archive, options, time);
             tail.ChargeTo(memory);
-            var inserted = new InsertedKeys(memory.InsertedKeys.Charge());
-            inserted.Recover(channel, tail.Last(int.MaxValue).Select(entry => entry.Message), collections, recovery.FlushedCollections);
-            owner._running = owner.RunAsync(
-                ticks, new SegmentStage(assignment.Term, options, coordinator, recovery.Shards), inserted, time, stations);
+            owner.Keys = new KeyOwners(memory.KeyOwners, ticks.Last);
+            owner.Turns = new Turns(ticks.Last, time);
+            var segments = new SegmentStage(assignment.Term, options, coordinator, recovery.Shards);
+            owner._running = owner.RunAsync(ticks, segments, time, stations);
             return owner;
         }
         catch
@@ -151,17 +159,17 @@ internal sealed class ChannelOwner : IAsyncDisposable
         }
     }
 
-    public async ValueTask<AppendResult> AppendAsync(
+    public async ValueTask<AppendOutcome> AppendAsync(
         VChannel channel, ImmutableArray<MessageBody> bodies, AppendAttempt attempt, CancellationToken ct)
     {
-        var done = new TaskCompletionSource<AppendResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var done = new TaskCompletionSource<AppendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         var request = new AppendRequest(channel, bodies, attempt, done);
         if (attempt.Key is { } key)
         {
-            var archive = _archive ?? throw MiniMilvusException.Invalid(
-                ErrorReason.NotSupported, $"pchannel {_assignment.Channel}: idempotency keys require an object store");
-            await (key.MayBeRepeat ? archive.LoadAsync(ct) : Task.CompletedTask);
+            await LoadReceiptsAsync(key, ct);
         }
+
+        KeyLoader?.Observe(channel, bodies);
 
         // A retry is not delayed, because it may already be in the log. If it is not, the sequencer still checks for overload.
         if (request.IsSubjectToBackpressure && attempt.RepeatedSince is null)
@@ -174,6 +182,30 @@ internal sealed class ChannelOwner : IAsyncDisposable
         await SubmitAsync(request, ct);
         return await done.Task.WaitAsync(ct);
     }
+
+    /// <inheritdoc cref="IStreamingHandler.FindReceiptAsync"/>
+    public async ValueTask<Repeated?> FindReceiptAsync(AppendKey key, CancellationToken ct)
+    {
+        await LoadReceiptsAsync(key, ct);
+
+        // Only the current term gets a tick, so no successor has a receipt that this owner lacks.
+        var now = await GetConfirmedTickAsync(Timestamp.Zero, ct);
+        if (_receipts.Find(key, now) is not { } first)
+        {
+            return null;
+        }
+
+        if (first.Tick > now)
+        {
+            await SignalAsync(Timestamp.Zero, ct); // Waits until that append is durable.
+        }
+
+        return new Repeated(first.Tick, first.Receipt);
+    }
+
+    /// <inheritdoc cref="IStreamingHandler.CheckKeysAsync"/>
+    public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, KeyClaim claim, CancellationToken ct) =>
+        KeyLoader?.CheckAsync(shard, claim, ct) ?? new(Keys.Check(shard, claim).Check);
 
     /// <summary>Publishes a tick of at least the given timestamp, once all earlier appends are durable.</summary>
     public ValueTask<Timestamp> SignalAsync(Timestamp atLeast, CancellationToken ct) => RequestTickAsync(atLeast, waitsForLog: true, ct);
@@ -213,6 +245,16 @@ internal sealed class ChannelOwner : IAsyncDisposable
         // Wait for any checkpoint save in progress. WhenAny does not throw if the save was cancelled.
         await Task.WhenAny(Checkpointer?.Saved ?? Task.CompletedTask);
         _stop.Dispose();
+    }
+
+    private async ValueTask LoadReceiptsAsync(AppendKey key, CancellationToken ct)
+    {
+        var archive = _archive ?? throw MiniMilvusException.Invalid(
+            ErrorReason.NotSupported, $"pchannel {_assignment.Channel}: idempotency keys require an object store");
+        if (key.MayBeRepeat)
+        {
+            await archive.LoadAsync(ct);
+        }
     }
 
     private async ValueTask<Timestamp> RequestTickAsync(Timestamp atLeast, bool waitsForLog, CancellationToken ct)
@@ -273,12 +315,12 @@ internal sealed class ChannelOwner : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync(TimeTickStage ticks, SegmentStage segments, InsertedKeys inserted, TimeProvider time, IStationSink stations)
+    private async Task RunAsync(TimeTickStage ticks, SegmentStage segments, TimeProvider time, IStationSink stations)
     {
-        using var keyMemory = inserted;
+        using var keyMemory = Keys;
         var channel = _assignment.Channel;
         var sequencer = new Sequencer(channel, _assignment.Term, _writer, ticks, segments, _requests, _unacked.Writer, Tail,
-            _options, _throttle, _recent, _receipts, inserted, Checkpointer, time, stations);
+            _options, _throttle, _recent, _receipts, Keys, Turns, Checkpointer, time, stations);
         var tracker = new AckTracker(channel, _assignment.Term, _writer, _unacked.Reader, Tail, Backlog, stations);
         var loops =
             new List<Task> { sequencer.RunAsync(_stop.Token), tracker.RunAsync(_stop.Token), _writer.Stopped.WaitAsync(_stop.Token) };

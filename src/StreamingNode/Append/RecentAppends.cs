@@ -10,17 +10,17 @@ namespace MiniMilvus.StreamingNode.Append;
 /// <param name="countMax">The capacity, beyond which the oldest append is evicted.</param>
 internal sealed class RecentAppends(int countMax)
 {
-    private readonly Dictionary<AppendId, Task<AppendResult>> _known = [];
-    private readonly Queue<(AppendId Id, Timestamp Tick, Task<AppendResult> Outcome)> _order = new();
+    private readonly Dictionary<AppendId, Task<AppendOutcome>> _known = [];
+    private readonly Queue<(AppendId Id, Timestamp Tick, Task<AppendOutcome> Outcome)> _order = new();
 
     /// <summary>Every append stamped above this tick is remembered.</summary>
     public Timestamp CompleteAbove { get; private set; }
 
-    public Task<AppendResult>? Find(AppendId id) => id.IsNone ? null : _known.GetValueOrDefault(id);
+    public Task<AppendOutcome>? Find(AppendId id) => id.IsNone ? null : _known.GetValueOrDefault(id);
 
     /// <param name="tick">The tick of the append's last message. It increases with each call.</param>
     /// <param name="outcome">The result, which may still be pending.</param>
-    public void Add(AppendId id, Timestamp tick, Task<AppendResult> outcome)
+    public void Add(AppendId id, Timestamp tick, Task<AppendOutcome> outcome)
     {
         if (id.IsNone)
         {
@@ -38,7 +38,7 @@ internal sealed class RecentAppends(int countMax)
     }
 
     /// <summary>The remembered appends, oldest first.</summary>
-    public (AppendId Id, Timestamp Tick, Task<AppendResult> Outcome)[] ToArray() => _order.ToArray();
+    public (AppendId Id, Timestamp Tick, Task<AppendOutcome> Outcome)[] ToArray() => _order.ToArray();
 
     /// <summary>Records that appends at or below <paramref name="tick"/> may be missing from this cache.</summary>
     public void MarkIncompleteUntil(Timestamp tick) => CompleteAbove = Timestamp.Later(CompleteAbove, tick);

@@ -40,6 +40,11 @@ internal sealed class RecentKeys(int capacity, Timestamp completeAbove)
             return true;
         }
 
+        if (_ring.Count == 0 || _ring[(_next + _ring.Count - 1) % _ring.Count].Tick <= since)
+        {
+            return false;
+        }
+
         var hashes = Enumerable.Range(0, keys.Count).Select(row => KeyHash.Of(keys, row, collection.Value)).ToHashSet();
         return Enumerable.Range(1, _ring.Count)
             .Select(age => _ring[(_next - age + _ring.Count) % _ring.Count])

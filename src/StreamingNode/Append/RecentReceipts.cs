@@ -37,14 +37,14 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
     /// <summary>Whether any idempotency key has been seen. Set before the first receipt is written to the log.</summary>
     public bool IsUsed => _isUsed;
 
-    /// <summary>Returns the receipt of the first attempt, or null if the append is to be written. Throws if it must be rejected.</summary>
+    /// <summary>Returns the receipt of the first attempt, or null if there was none. Throws if that cannot be told.</summary>
     public LoggedReceipt? Find(AppendKey key, Timestamp now)
     {
         _isUsed = true;
         lock (_lock)
         {
             Expire(now);
-            if (_byKey.TryGetValue(key.Receipt.Key, out var first))
+            if (!key.IsOriginal && _byKey.TryGetValue(key.Receipt.Key, out var first))
             {
                 return first.Receipt.Fingerprint == key.Receipt.Fingerprint ? first : throw MiniMilvusException.Invalid(
                     "idempotency key: expected the request that first used the key, found a different one; use a new key for each request");
@@ -52,6 +52,31 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
 
             CheckUnknownKey(key, now);
             return null;
+        }
+    }
+
+    /// <summary>Throws if a quota is too full for a new key.</summary>
+    public void RequireRoom(AppendKey key)
+    {
+        if (key.Receipt.IsGenerated)
+        {
+            return;
+        }
+
+        lock (_lock)
+        {
+            if (_userKeys.Weight >= options.IdempotencyKeysMax)
+            {
+                throw MiniMilvusException.Unavailable(ErrorReason.RateLimited, $"pchannel {channel}: reached the limit of "
+                    + $"{options.IdempotencyKeysMax} idempotency keys within {options.IdempotencyWindow} "
+                    + "(StreamingNode:IdempotencyKeysMax); try again later, or write larger batches");
+            }
+
+            if (key.User is { } user)
+            {
+                FairShare.Require(user, _userKeys.WeightOf(user), options.IdempotencyKeysMax - _userKeys.Weight,
+                    "recent idempotency keys in this log (StreamingNode:IdempotencyKeysMax)", ErrorReason.RateLimited);
+            }
         }
     }
 
@@ -106,9 +131,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
 
     private IEnumerable<LoggedReceipt> All() => _userKeys.Items.Concat(_generatedKeys.Items);
 
-    /// <summary>
-    /// Checks a key that has no receipt. Throws if its receipt may have been lost, the request is only a lookup, or a quota is full.
-    /// </summary>
+    /// <summary>Checks a key that has no receipt. Throws if its receipt may have been lost.</summary>
     private void CheckUnknownKey(AppendKey key, Timestamp now)
     {
         if (key.Receipt.IsGenerated && key.SentAfter < Timestamp.Later(_evictedUntil, _lostUntil))
@@ -120,24 +143,6 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
         {
             throw OutcomeUnknown(
                 $"the saved idempotency keys are damaged or missing; keys are accepted again {options.IdempotencyWindow} after the save");
-        }
-
-        if (key.IsLookup)
-        {
-            throw MiniMilvusException.Conflict(ErrorReason.WriteConflict, $"pchannel {channel}: the idempotency key has not been used");
-        }
-
-        if (!key.Receipt.IsGenerated && _userKeys.Weight >= options.IdempotencyKeysMax)
-        {
-            throw MiniMilvusException.Unavailable(ErrorReason.RateLimited, $"pchannel {channel}: reached the limit of "
-                + $"{options.IdempotencyKeysMax} idempotency keys within {options.IdempotencyWindow} (StreamingNode:IdempotencyKeysMax); "
-                + "try again later, or write larger batches");
-        }
-
-        if (key is { Receipt.IsGenerated: false, User: { } user })
-        {
-            FairShare.Require(user, _userKeys.WeightOf(user), options.IdempotencyKeysMax - _userKeys.Weight,
-                "recent idempotency keys in this log (StreamingNode:IdempotencyKeysMax)", ErrorReason.RateLimited);
         }
 
         MiniMilvusException OutcomeUnknown(string reason) =>

@@ -5,8 +5,8 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.StreamingNode.Append;
 
 /// <summary>
-/// The filters of the latest replacements on a pchannel (S19). Two versions of a document need not share a key, so their conflict cannot
-/// be found among the <see cref="RecentKeys"/>.
+/// The filters of the latest replacements on a pchannel (S19), and the partitions of its imports.
+/// Two versions of a document need not share a key, so their conflict cannot be found among the <see cref="RecentKeys"/>.
 /// </summary>
 /// <param name="completeAbove">Every replacement above this tick is known.</param>
 internal sealed class RecentReplacements(Timestamp completeAbove)

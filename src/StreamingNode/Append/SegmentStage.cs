@@ -3,6 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Streaming;
 
 namespace MiniMilvus.StreamingNode.Append;
 
@@ -17,8 +18,8 @@ internal sealed class SegmentStage(
     /// <summary>The next segment of a partition, from the start of its registration until its first row.</summary>
     private readonly Dictionary<(VChannel Shard, PartitionId Partition, int SchemaVersion), Task<SegmentId>> _registered = [];
 
-    /// <summary>Throws if the request must be rejected. Has no side effects.</summary>
-    public void Check(VChannel channel, ImmutableArray<MessageBody> bodies)
+    /// <summary>Returns null if the request fits its shard, and throws if it never can. Has no side effects.</summary>
+    public Stale? Check(VChannel channel, ImmutableArray<MessageBody> bodies)
     {
         foreach (var body in bodies)
         {
@@ -44,13 +45,13 @@ internal sealed class SegmentStage(
                     throw MiniMilvusException.Invalid(
                         $"channel {channel}: expected rows of collection {shard.Collection}, found {insert.Collection}");
                 case InsertBody insert when insert.SchemaVersion != shard.SchemaVersion:
-                    throw MiniMilvusException.Conflict(ErrorReason.SchemaMismatch,
+                    return new Stale(StaleCause.Schema,
                         $"channel {channel}: expected schema version {shard.SchemaVersion}, found {insert.SchemaVersion}");
                 case InsertBody insert when shard.DroppedPartitions.Contains(insert.Partition):
-                    throw PartitionDropped(insert.Partition);
+                    return PartitionDropped(insert.Partition);
                 case DeleteBody delete when shard.DroppedPartitions.Contains(delete.Partition):
                     // Reject instead of ignoring the delete: the row may now be in a new partition with the same name.
-                    throw PartitionDropped(delete.Partition);
+                    return PartitionDropped(delete.Partition);
                 case InsertBody or DeleteBody or ManualFlushBody or DropCollectionBody
                     or CreatePartitionBody or DropPartitionBody or SchemaChangeBody:
                     break;
@@ -59,8 +60,9 @@ internal sealed class SegmentStage(
             }
         }
 
-        MiniMilvusException PartitionDropped(PartitionId partition) =>
-            MiniMilvusException.NotFound(ErrorReason.PartitionNotFound, $"channel {channel}: partition {partition} is dropped");
+        return null;
+
+        Stale PartitionDropped(PartitionId partition) => new(StaleCause.Partition, $"channel {channel}: partition {partition} is dropped");
     }
 
     /// <summary>Starts to register a segment for each partition that gets its first rows.</summary>

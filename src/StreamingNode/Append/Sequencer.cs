@@ -6,6 +6,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
+using MiniMilvus.StreamingNode.Keys;
 using MiniMilvus.StreamingNode.Recovery;
 using MiniMilvus.StreamingNode.Tail;
 using MiniMilvus.Woodpecker;
@@ -26,8 +27,9 @@ namespace MiniMilvus.StreamingNode.Append;
 // Normal operation:
 //   1. Take all waiting requests as one group.
 //   2. Ask the coordinator for a range of ticks for the whole group (TimeTickStage).
-//   3. For each request in turn: reject it if the backlog is too long, its schema is stale, or rows that it read have changed (S13).
-//      An insert comes with a delete of its keys, from which the keys that are known to be new are removed (InsertedKeys).
+//   3. For each request in turn: reject it if the backlog is too long. Answer Repeated if its idempotency key has a receipt (S14),
+//      and Stale if its schema, its partition or rows that it read have changed (WriteConflicts).
+//      An insert comes with a delete of its keys, from which the keys that are known to be new are removed (KeyOwners).
 //   4. Assign its rows to a growing segment, with CreateSegment and Flush messages where one begins or ends (SegmentStage).
 //      While a first segment is being registered, the requests of that shard are parked, and the others continue (ParkedAppends).
 //   5. Give each message the next tick. Several messages of a request become a transaction. Append them to the log as one batch.
@@ -56,13 +58,14 @@ internal sealed class Sequencer(
     BacklogThrottle backlog,
     RecentAppends recent,
     RecentReceipts receipts,
-    InsertedKeys inserted,
+    KeyOwners owners,
+    Turns turns,
     RecoveryCheckpointer? checkpointer,
     TimeProvider time,
     IStationSink stations)
 {
     private readonly List<SequencerRequest> _group = [];
-    private readonly WriteConflicts _conflicts = new(options.RecentKeysMax, ticks.Last, inserted);
+    private readonly WriteConflicts _conflicts = new(options.RecentKeysMax, ticks.Last, owners, turns);
     private readonly ParkedAppends _parked = new(requests.Writer);
     private long _stampedAt;
     private long _placedAt;
@@ -235,7 +238,7 @@ internal sealed class Sequencer(
         if (recent.Find(id) is { } first)
         {
             _ = first.ContinueWith(
-                static (done, state) => ((TaskCompletionSource<AppendResult>)state!).TrySetFromTask(done), request.Done,
+                static (done, state) => ((TaskCompletionSource<AppendOutcome>)state!).TrySetFromTask(done), request.Done,
                 CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
             return true;
         }
@@ -263,10 +266,15 @@ internal sealed class Sequencer(
         var isWritten = false;
         try
         {
-            if (request.Attempt.Key is { } key && receipts.Find(key, grant.First) is { } first)
+            if (request.Attempt.Key is { } key)
             {
-                await unacked.WriteAsync(new UnackedDuplicate(first, request.Done), ct);
-                return;
+                if (receipts.Find(key, grant.First) is { } first)
+                {
+                    await unacked.WriteAsync(new UnackedDuplicate(first, request.Done), ct);
+                    return;
+                }
+
+                receipts.RequireRoom(key);
             }
 
             await request.Registration;
@@ -277,8 +285,14 @@ internal sealed class Sequencer(
                 await writer.AppendBatchAsync([], isRefusable: true, ct);
             }
 
-            segments.Check(request.Channel, request.Bodies);
-            _conflicts.Check(request.Channel, request.Bodies);
+            var condition = request.Attempt.Condition;
+            var stale = segments.Check(request.Channel, request.Bodies) ?? _conflicts.Check(request.Channel, request.Bodies, condition);
+            if (stale is not null)
+            {
+                request.Done.TrySetResult(stale);
+                return;
+            }
+
             if (segments.PrepareAsync(request.Channel, request.Bodies, ct) is { IsCompleted: false } registering)
             {
                 _parked.Park(request, registering, ct);
@@ -287,15 +301,15 @@ internal sealed class Sequencer(
 
             if (saved is null && request.Bodies is [CreateCollectionBody { StartsEmpty: true } create])
             {
-                inserted.Track(request.Channel, create.Schema);
+                owners.TrackEmpty(request.Channel, create.Schema);
             }
 
-            var needed = inserted.Trim(request.Channel, request.Bodies);
+            var needed = owners.Trim(request.Channel, request.Bodies);
             if (needed.IsEmpty && request.Attempt.Key is null)
             {
                 // The request only had a condition to check.
-                _conflicts.Record(request.Channel, request.Bodies, grant.Next());
-                request.Done.TrySetResult(AppendResult.NothingWritten);
+                _conflicts.Record(request.Channel, request.Bodies, condition, grant.Next());
+                request.Done.TrySetResult(Written.Nothing);
                 return;
             }
 
@@ -305,8 +319,7 @@ internal sealed class Sequencer(
             var written = await WriteAsync(messages, isRefusable: false, sealedIds, request.Done, ct);
             isWritten = true;
             backlog.Count(request);
-            inserted.Record(request.Channel, needed);
-            _conflicts.Record(request.Channel, request.Bodies, messages[^1].TimeTick);
+            _conflicts.Record(request.Channel, request.Bodies, condition, messages[^1].TimeTick);
             recent.Add(request.Attempt.Id, messages[^1].TimeTick, request.Done.Task);
             if (messages[^1].Receipt is { } receipt)
             {
@@ -369,7 +382,7 @@ internal sealed class Sequencer(
         ImmutableArray<LogMessage> messages,
         bool isRefusable,
         ImmutableArray<SegmentId> sealedIds,
-        TaskCompletionSource<AppendResult>? done,
+        TaskCompletionSource<AppendOutcome>? done,
         CancellationToken ct)
     {
         var entries = messages.Select(MessageCodec.Encode).ToArray();

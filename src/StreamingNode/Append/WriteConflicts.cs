@@ -1,78 +1,98 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
+using MiniMilvus.StreamingNode.Keys;
 
 namespace MiniMilvus.StreamingNode.Append;
 
 /// <summary>
 /// The validation step of optimistic concurrency control (S13, decision 18). Only the sequencer's loop uses this class, so no write can
 /// occur between the check and the append. The write history is not recovered after a takeover, so an append that depends on a read from an
-/// earlier term is always treated as a conflict.
+/// earlier term is treated as a conflict.
 /// </summary>
-internal sealed class WriteConflicts(int keysMax, Timestamp firstTickOfTerm, InsertedKeys inserted)
+internal sealed class WriteConflicts(int keysMax, Timestamp firstTickOfTerm, KeyOwners owners, Turns turns)
 {
+    // With one history for all, a bulk load would push out the few partial upserts, and so starve deletes by filter.
     private readonly RecentKeys _allWrites = new(keysMax, firstTickOfTerm);
     private readonly RecentKeys _partialUpserts = new(keysMax, firstTickOfTerm);
     private readonly RecentReplacements _replacements = new(firstTickOfTerm);
 
-    /// <summary>Throws Conflict if the append depends on a read that may be out of date.</summary>
-    public void Check(VChannel channel, ImmutableArray<MessageBody> bodies)
+    /// <summary>The shards share the histories. This keeps an overflow by the others, or by one large request, from mattering.</summary>
+    private readonly Dictionary<VChannel, Timestamp> _lastWrites = [];
+
+    /// <returns>Null if the condition holds.</returns>
+    public Stale? Check(VChannel shard, ImmutableArray<MessageBody> bodies, AppendCondition? condition)
     {
-        foreach (var body in bodies)
+        if (condition is null)
         {
-            if (body is DeleteBody { IfUnchangedSince: { } since } delete && MayHaveChanged(channel, delete, since, bodies))
-            {
-                throw MiniMilvusException.Conflict(
-                    ErrorReason.WriteConflict, $"channel {channel}: rows may have changed since they were read at {since}");
-            }
+            return null;
         }
+
+        if (turns.MustYield(shard, condition))
+        {
+            return new Stale(StaleCause.Turn, $"channel {shard}: an older request has its turn");
+        }
+
+        var isStale = _lastWrites.GetValueOrDefault(shard, firstTickOfTerm) > condition.ReadAt
+            && (MayBeTaken(shard, bodies, condition) || MayHaveChanged(shard, bodies, condition));
+        return isStale ? new Stale(StaleCause.Rows, $"channel {shard}: rows may have changed since {condition.ReadAt}") : null;
     }
 
     /// <param name="tick">The commit tick of the append.</param>
-    public void Record(VChannel channel, ImmutableArray<MessageBody> bodies, Timestamp tick)
+    public void Record(VChannel shard, ImmutableArray<MessageBody> bodies, AppendCondition? condition, Timestamp tick)
     {
-        if (bodies is [DeleteBody { Footprint: { } footprint }, ..])
+        var against = condition?.Against ?? Against.Nothing;
+        var filter = bodies is [InsertBody { Partition.IsPart: true } imported, ..]
+            ? FilterFootprint.Of(imported.Partition)
+            : condition?.Filter;
+        _lastWrites[shard] = tick;
+        owners.Record(shard, bodies, tick);
+        turns.Record(shard, against, filter, tick);
+        if (filter is not null)
         {
-            _replacements.Add(channel, footprint, tick);
+            _replacements.Add(shard, filter, tick);
         }
 
         foreach (var body in bodies)
         {
-            if (body is InsertBody insert)
+            switch (body)
             {
-                _allWrites.Add(insert.Collection, insert.Rows.PrimaryKeyColumn, tick);
-            }
-            else if (body is DeleteBody { IsImplied: false } delete)
-            {
-                _allWrites.Add(delete.Collection, delete.Keys, tick);
-                if (IsPartialUpsert(bodies))
-                {
-                    _partialUpserts.Add(delete.Collection, delete.Keys, tick);
-                }
+                case InsertBody insert:
+                    _allWrites.Add(insert.Collection, insert.Rows.PrimaryKeyColumn, tick);
+                    break;
+                case DeleteBody { IsImplied: false } delete:
+                    _allWrites.Add(delete.Collection, delete.Keys, tick);
+                    if (against == Against.AllWrites)
+                    {
+                        _partialUpserts.Add(delete.Collection, delete.Keys, tick);
+                    }
+
+                    break;
+                case DropCollectionBody:
+                    _lastWrites.Remove(shard);
+                    break;
             }
         }
     }
 
-    private bool MayHaveChanged(VChannel channel, DeleteBody delete, Timestamp since, ImmutableArray<MessageBody> bodies)
+    /// <summary>The table shows that only the same owner has written a key, or else the history shows that nobody has.</summary>
+    private bool MayBeTaken(VChannel shard, ImmutableArray<MessageBody> bodies, AppendCondition condition) =>
+        condition.Scope != KeyScope.None && bodies.OfType<InsertBody>().Any(insert =>
+            owners.MayBeTaken(shard, insert, condition.Scope, condition.ReadAt)
+            && _allWrites.MayContain(insert.Collection, insert.Rows.PrimaryKeyColumn, condition.ReadAt));
+
+    private bool MayHaveChanged(VChannel shard, ImmutableArray<MessageBody> bodies, AppendCondition condition)
     {
-        if (since == Timestamp.Zero)
+        var (since, deletes) = (condition.ReadAt, bodies.OfType<DeleteBody>());
+        return condition.Against switch
         {
-            return inserted.MayContain(channel, delete.Keys);
-        }
-
-        if (delete.Footprint is { } footprint && _replacements.MayOverlap(channel, footprint, since))
-        {
-            return true;
-        }
-
-        // A delete by expression conflicts only with partial upserts, which copy forward values that should be deleted. Other writes do
-        // not read the old row, so the delete can be serialized before them. All other conditions conflict with any write to their keys.
-        var isDeleteByExpression = delete.Footprint is null && bodies[^1] is DeleteBody;
-        return (isDeleteByExpression ? _partialUpserts : _allWrites).MayContain(delete.Collection, delete.Keys, since);
+            Against.AllWrites => deletes.Any(delete => _allWrites.MayContain(delete.Collection, delete.Keys, since)),
+            Against.PartialUpserts when turns.IsUndisturbed(shard, condition) => false,
+            Against.PartialUpserts => (condition.Filter is { } filter && _replacements.MayOverlap(shard, filter, since))
+                || deletes.Any(d => d.MatchedAt != Timestamp.Zero && _partialUpserts.MayContain(d.Collection, d.Keys, since)),
+            _ => false,
+        };
     }
-
-    private static bool IsPartialUpsert(ImmutableArray<MessageBody> bodies) =>
-        bodies is [DeleteBody { IfUnchangedSince: not null, IsImplied: false, Footprint: null }, .., InsertBody];
 }

@@ -85,9 +85,6 @@ internal sealed class ChannelRecovery(
     /// <summary>The highest segment id in the replayed log, or 0.</summary>
     public long LastSegment => _createdAt.Keys.Select(id => id.Value).DefaultIfEmpty().Max();
 
-    /// <summary>Those with a flushed segment, as <see cref="CloseFlushed"/> has found them.</summary>
-    public HashSet<CollectionId> FlushedCollections { get; } = [];
-
     /// <summary>Closes the segments that were flushed although the log has lost their Flush message, as after a repair (S1).</summary>
     public void CloseFlushed(CatalogSnapshot catalog)
     {
@@ -97,10 +94,6 @@ internal sealed class ChannelRecovery(
                 ? record.State != SegmentState.Growing
                 : _createdAt.TryGetValue(g.Value.Id, out var start) && start < catalog.CheckpointOf(vchannel)?.Position);
             _shards[vchannel] = shard with { Growing = shard.Growing.RemoveRange(flushed.Select(g => g.Key)) };
-            if (catalog.SegmentsOf(vchannel.Collection).Values.Any(segment => segment.State != SegmentState.Growing))
-            {
-                FlushedCollections.Add(vchannel.Collection);
-            }
         }
     }
 
@@ -168,7 +161,7 @@ internal sealed class ChannelRecovery(
         Recent.MarkIncompleteUntil(checkpoint.AppendsCompleteAbove);
         foreach (var (id, result) in checkpoint.Appends)
         {
-            Recent.Add(id, result.Tick, Task.FromResult(result));
+            Recent.Add(id, result.Tick, Task.FromResult<AppendOutcome>(result));
         }
 
         foreach (var (end, bytes) in checkpoint.Backlog)
@@ -217,8 +210,8 @@ internal sealed class ChannelRecovery(
     {
         if (!message.Append.IsNone)
         {
-            var result = new AppendResult(message.TimeTick, message.Position, message.Body is ManualFlushBody flush ? flush.Segments : []);
-            Recent.Add(message.Append, message.TimeTick, Task.FromResult(result));
+            var result = new Written(message.TimeTick, message.Position, message.Body is ManualFlushBody flush ? flush.Segments : []);
+            Recent.Add(message.Append, message.TimeTick, Task.FromResult<AppendOutcome>(result));
         }
 
         if (message.Receipt is { } receipt)

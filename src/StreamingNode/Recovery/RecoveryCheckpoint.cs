@@ -23,7 +23,7 @@ internal sealed record RecoveryCheckpoint(
     Timestamp Tick,
     ImmutableArray<(VChannel Channel, ShardState State)> Shards,
     Timestamp AppendsCompleteAbove,
-    ImmutableArray<(AppendId Id, AppendResult Result)> Appends,
+    ImmutableArray<(AppendId Id, Written Result)> Appends,
     ImmutableArray<(LogPosition End, long Bytes)> Backlog)
 {
     private const int Version = 1;
@@ -78,7 +78,7 @@ internal sealed record RecoveryCheckpoint(
             new Timestamp(reader.ReadUInt64()),
             ReadList(reader, () => (new VChannel(reader.ReadString()), ReadShard(reader))),
             new Timestamp(reader.ReadUInt64()),
-            ReadList(reader, () => (new AppendId(reader.ReadInt64(), reader.ReadInt64()), new AppendResult(
+            ReadList(reader, () => (new AppendId(reader.ReadInt64(), reader.ReadInt64()), new Written(
                 new Timestamp(reader.ReadUInt64()), ReadPosition(reader), ReadList(reader, () => new SegmentId(reader.ReadInt64()))))),
             ReadList(reader, () => (ReadPosition(reader), reader.ReadInt64())));
     }

@@ -60,10 +60,10 @@ internal sealed class RecoveryCheckpointer(
             // Read the backlog before yielding, because the ack tracker then adds entries that follow the checkpoint.
             var backlog = state.Backlog.Steps();
             await Task.Yield();
-            var results = ImmutableArray.CreateBuilder<(AppendId, AppendResult)>(appends.Length);
+            var results = ImmutableArray.CreateBuilder<(AppendId, Written)>(appends.Length);
             foreach (var (id, _, outcome) in appends)
             {
-                results.Add((id, await outcome));
+                results.Add((id, (Written)await outcome));
             }
 
             await store.SaveAsync(channel, new(position, tick, shards, completeAbove, results.MoveToImmutable(), backlog), receipts, ct);

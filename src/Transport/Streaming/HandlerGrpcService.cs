@@ -109,36 +109,44 @@ internal sealed class HandlerGrpcService(IStreamingHandler handler) : HandlerSer
 
     private async Task<ProduceResponse> AnswerAsync(ProduceRequest request, CancellationToken ct)
     {
-        var channel = new PChannel(request.Channel);
-        var response = new ProduceResponse { Number = request.Number };
+        ProduceResponse response;
         try
         {
-            if (request.WhatCase == ProduceRequest.WhatOneofCase.Signal)
-            {
-                var (term, wanted) = (new Term(request.Term), new Timestamp(request.Signal.AtLeast));
-                response.Tick = (request.Signal.AcceptsConfirmed
-                    ? await handler.GetConfirmedTickAsync(channel, term, wanted, ct)
-                    : await handler.SignalAsync(channel, term, wanted, ct)).Value;
-                return response;
-            }
-
-            var append = request.Append ?? throw MiniMilvusException.Invalid("produce: expected an append or a signal, found neither");
-            var bodies = StreamingWire.BodiesFromWire(append);
-            var result = await handler.AppendAsync(
-                channel, new Term(request.Term), new VChannel(append.Vchannel), [.. bodies], StreamingWire.AttemptFromWire(append), ct);
-            response.Tick = result.Tick.Value;
-            response.Position = StreamingWire.ToWire(result.Position);
-            response.SealedSegments.AddRange(result.Sealed.Select(s => s.Value));
-            if (result.Earlier is { } earlier)
-            {
-                response.EarlierReceipt = StreamingWire.ToWire(earlier);
-            }
+            response = await HandleAsync(request, ct);
         }
         catch (MiniMilvusException e)
         {
-            response.Failure = StreamingWire.ToWire(e);
+            response = new ProduceResponse { Failure = StreamingWire.ToWire(e) };
         }
 
+        response.Number = request.Number;
         return response;
+    }
+
+    private async ValueTask<ProduceResponse> HandleAsync(ProduceRequest request, CancellationToken ct)
+    {
+        var (channel, term) = (new PChannel(request.Channel), new Term(request.Term));
+        switch (request)
+        {
+            case { Append: { } append }:
+                return StreamingWire.ToWire(await handler.AppendAsync(channel, term, new VChannel(append.Vchannel),
+                    [.. append.Messages.Select(StreamingWire.BodyFromWire)], StreamingWire.AttemptFromWire(append), ct));
+            case { Signal: { } signal }:
+                var tick = signal.AcceptsConfirmed
+                    ? await handler.GetConfirmedTickAsync(channel, term, new Timestamp(signal.AtLeast), ct)
+                    : await handler.SignalAsync(channel, term, new Timestamp(signal.AtLeast), ct);
+                return new ProduceResponse { Tick = tick.Value };
+            case { FindReceipt: { Idempotency: { } key } lookup }:
+                var first = await handler.FindReceiptAsync(new VChannel(lookup.Vchannel), term, StreamingWire.FromWire(key), ct);
+                return first is null ? new ProduceResponse() : StreamingWire.ToWire(first);
+            case { CheckKeys: { } claim }:
+                var check = await handler.CheckKeysAsync(new VChannel(claim.Vchannel), term, StreamingWire.FromWire(claim), ct);
+                return new ProduceResponse { Tick = check.At.Value, IsFree = check.IsFree };
+            case { Reserve: { } turn }:
+                await handler.ReserveAsync(new VChannel(turn.Vchannel), term, StreamingWire.FromWire(turn), ct);
+                return new ProduceResponse();
+            default:
+                throw MiniMilvusException.Invalid("produce: expected an append or a signal, found neither");
+        }
     }
 }

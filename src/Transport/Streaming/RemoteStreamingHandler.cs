@@ -25,9 +25,12 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
 
     // A stream is answered in order, so a read on the stream of the appends would wait for their acks.
     private readonly Lane _reads = new();
+
+    // A check of keys can wait for their load, which must delay neither of those.
+    private readonly Lane _questions = new();
     private long _number;
 
-    public async ValueTask<AppendResult> AppendAsync(
+    public async ValueTask<AppendOutcome> AppendAsync(
         PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages, AppendAttempt attempt, CancellationToken ct)
     {
         var append = new Append { Vchannel = channel.Name, Client = attempt.Id.Client, Number = attempt.Id.Number };
@@ -41,21 +44,27 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
             append.Traceparent = $"00-{trace.TraceId}-{trace.SpanId}-01";
         }
 
-        if (messages.OfType<DeleteBody>().FirstOrDefault() is { IfUnchangedSince: { } readAt } delete)
-        {
-            append.IfUnchangedSince = readAt.Value;
-            append.Footprint = delete.Footprint is { } footprint ? new Footprint { Terms = { footprint.Terms } } : null;
-        }
-
+        append.Condition = attempt.Condition is { } condition ? StreamingWire.ToWire(condition) : null;
         append.Idempotency = attempt.Key is { } key ? StreamingWire.ToWire(key) : null;
         append.Messages.AddRange(messages.Select(m => StreamingWire.ToWire(channel, m)));
         var response = await SendAsync(_appends, new ProduceRequest { Channel = pchannel.Name, Term = term.Value, Append = append }, ct);
-        return new AppendResult(new Timestamp(response.Tick), StreamingWire.FromWire(response.Position),
-            [.. response.SealedSegments.Select(s => new SegmentId(s))])
-        {
-            Earlier = response.EarlierReceipt.IsEmpty ? null : WriteReceipt.Decode(response.EarlierReceipt.Span),
-        };
+        return StreamingWire.OutcomeOf(response);
     }
+
+    public async ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct)
+    {
+        var lookup = new ReceiptLookup { Vchannel = shard.Name, Idempotency = StreamingWire.ToWire(key) };
+        return StreamingWire.OutcomeOf(await AskAsync(shard, term, new ProduceRequest { FindReceipt = lookup }, ct)) as Repeated;
+    }
+
+    public async ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct)
+    {
+        var response = await AskAsync(shard, term, new ProduceRequest { CheckKeys = StreamingWire.ToWire(shard, claim) }, ct);
+        return new KeyCheck(response.IsFree, new Timestamp(response.Tick));
+    }
+
+    public async ValueTask ReserveAsync(VChannel shard, Term term, Turn turn, CancellationToken ct) =>
+        await AskAsync(shard, term, new ProduceRequest { Reserve = StreamingWire.ToWire(shard, turn) }, ct);
 
     public ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct) =>
         RequestTickAsync(_appends, channel, term, new Signal { AtLeast = atLeast.Value }, ct);
@@ -87,6 +96,7 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
     {
         _appends.Producer?.Dispose();
         _reads.Producer?.Dispose();
+        _questions.Producer?.Dispose();
         close?.Invoke(invoker);
     }
 
@@ -129,6 +139,12 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
 
     private async ValueTask<Timestamp> RequestTickAsync(Lane lane, PChannel channel, Term term, Signal signal, CancellationToken ct) =>
         new((await SendAsync(lane, new ProduceRequest { Channel = channel.Name, Term = term.Value, Signal = signal }, ct)).Tick);
+
+    private ValueTask<ProduceResponse> AskAsync(VChannel shard, Term term, ProduceRequest request, CancellationToken ct)
+    {
+        (request.Channel, request.Term) = (shard.PChannel.Name, term.Value);
+        return SendAsync(_questions, request, ct);
+    }
 
     private async ValueTask<ProduceResponse> SendAsync(Lane lane, ProduceRequest request, CancellationToken ct)
     {

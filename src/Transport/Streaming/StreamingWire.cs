@@ -38,30 +38,26 @@ internal static class StreamingWire
         }
     }
 
-    public static IEnumerable<MessageBody> BodiesFromWire(Append append) => append.Messages.Select(BodyFromWire).Select(body =>
-        body is DeleteBody delete && append.HasIfUnchangedSince
-            ? delete with
-            {
-                IfUnchangedSince = new Timestamp(append.IfUnchangedSince),
-                Footprint = append.Footprint is { } footprint ? new FilterFootprint([.. footprint.Terms]) : null,
-            }
-            : body);
-
     public static AppendAttempt AttemptFromWire(Append append) =>
         new(new AppendId(append.Client, append.Number), append.HasRepeatedSince ? new Timestamp(append.RepeatedSince) : null)
         {
             Trace = ActivityContext.TryParse(append.Traceparent, null, isRemote: true, out var trace) ? trace : default,
-            Key = append.Idempotency is not { } key ? null : new AppendKey(WriteReceipt.Decode(key.Receipt.Span))
-            {
-                SentAfter = key.HasSentAfter ? new Timestamp(key.SentAfter) : null,
-                IsLookup = key.IsLookup,
-                User = key.User.Length > 0 ? key.User : null,
-            },
+            Condition = append.Condition is { } condition ? FromWire(condition) : null,
+            Key = append.Idempotency is { } key ? FromWire(key) : null,
         };
+
+    public static Condition ToWire(AppendCondition condition) => new()
+    {
+        ReadAt = condition.ReadAt.Value,
+        Against = (int)condition.Against,
+        Scope = (int)condition.Scope,
+        Filter = ToWire(condition.Filter),
+        WaitsSince = condition.WaitsSince.Value,
+    };
 
     public static Idempotency ToWire(AppendKey key)
     {
-        var wire = new Idempotency { Receipt = ToWire(key.Receipt), IsLookup = key.IsLookup, User = key.User ?? "" };
+        var wire = new Idempotency { Receipt = ToWire(key.Receipt), IsOriginal = key.IsOriginal, User = key.User ?? "" };
         if (key.SentAfter is { } sentAfter)
         {
             wire.SentAfter = sentAfter.Value;
@@ -69,6 +65,56 @@ internal static class StreamingWire
 
         return wire;
     }
+
+    public static AppendKey FromWire(Idempotency key) => new(WriteReceipt.Decode(key.Receipt.Span))
+    {
+        SentAfter = key.HasSentAfter ? new Timestamp(key.SentAfter) : null,
+        IsOriginal = key.IsOriginal,
+        User = key.User.Length > 0 ? key.User : null,
+    };
+
+    public static Claim ToWire(VChannel shard, KeyClaim claim) => new()
+    {
+        Vchannel = shard.Name,
+        Partition = claim.Partition.Value,
+        Keys = QueryWire.Encode(claim.Keys),
+        Tenants = claim.Tenants is null ? ByteString.Empty : QueryWire.Encode(claim.Tenants),
+        Scope = (int)claim.Scope,
+    };
+
+    public static KeyClaim FromWire(Claim claim) => new(
+        new PartitionId(claim.Partition), QueryWire.Decode(claim.Keys), claim.Tenants.IsEmpty ? null : QueryWire.Decode(claim.Tenants),
+        (KeyScope)claim.Scope);
+
+    public static Reservation ToWire(VChannel shard, Turn turn) => new()
+    {
+        Vchannel = shard.Name,
+        WaitsSince = turn.WaitsSince.Value,
+        Filter = ToWire(turn.Filter),
+        Milliseconds = (long)turn.Duration.TotalMilliseconds,
+    };
+
+    public static Turn FromWire(Reservation turn) =>
+        new(new Timestamp(turn.WaitsSince), FromWire(turn.Filter), TimeSpan.FromMilliseconds(turn.Milliseconds));
+
+    public static ProduceResponse ToWire(AppendOutcome outcome) => outcome switch
+    {
+        Written written => new()
+        {
+            Tick = written.Tick.Value,
+            Position = ToWire(written.Position),
+            SealedSegments = { written.Sealed.Select(segment => segment.Value) },
+        },
+        Repeated repeated => new() { Tick = repeated.Tick.Value, EarlierReceipt = ToWire(repeated.Receipt) },
+        Stale stale => new() { StaleCause = (int)stale.Cause, StaleMessage = stale.Message },
+    };
+
+    public static AppendOutcome OutcomeOf(ProduceResponse response) => response switch
+    {
+        { HasStaleCause: true } => new Stale((StaleCause)response.StaleCause, response.StaleMessage),
+        { EarlierReceipt.IsEmpty: false } => new Repeated(new Timestamp(response.Tick), WriteReceipt.Decode(response.EarlierReceipt.Span)),
+        _ => new Written(new(response.Tick), FromWire(response.Position), [.. response.SealedSegments.Select(s => new SegmentId(s))]),
+    };
 
     public static ByteString ToWire(WriteReceipt receipt)
     {
@@ -81,4 +127,15 @@ internal static class StreamingWire
         new() { Kind = (int)e.Kind, Reason = (int)e.Reason, Message = e.Message };
 
     public static MiniMilvusException FromWire(Failure f) => RpcErrors.Decode(f.Kind, f.Reason, f.Message);
+
+    private static AppendCondition FromWire(Condition condition) => new(new Timestamp(condition.ReadAt), (Against)condition.Against)
+    {
+        Scope = (KeyScope)condition.Scope,
+        Filter = FromWire(condition.Filter),
+        WaitsSince = new Timestamp(condition.WaitsSince),
+    };
+
+    private static Footprint? ToWire(FilterFootprint? filter) => filter is null ? null : new Footprint { Terms = { filter.Terms } };
+
+    private static FilterFootprint? FromWire(Footprint? filter) => filter is null ? null : new FilterFootprint([.. filter.Terms]);
 }

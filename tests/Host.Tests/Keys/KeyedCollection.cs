@@ -71,6 +71,11 @@ internal sealed class KeyedCollection(SubscriptionServer server, string name)
     public Task<JsonElement> UpsertAsync(string rows, string partitionName = "") =>
         AskAsync("entities/upsert", new { data = Parse(rows), partitionName });
 
+    public Task<JsonElement> UpdateAsync(string rows) => AskAsync("entities/upsert", new { data = Parse(rows), partialUpdate = true });
+
+    public async Task SetAsync(string property, string value) => AssertOk(
+        await AskAsync("collections/alter_properties", new { properties = new Dictionary<string, string> { [property] = value } }));
+
     public Task<JsonElement> DeleteAsync(string filter) => AskAsync("entities/delete", new { filter });
 
     public Task<JsonElement> ReplaceAsync(
@@ -103,7 +108,7 @@ internal sealed class KeyedCollection(SubscriptionServer server, string name)
     public async Task<long> CountAsync(params string[] partitionNames) =>
         (await QueryAsync(["count(*)"], partitionNames))[0].GetProperty("count(*)").GetInt64();
 
-    /// <summary>The rows in key order. A query hides the older rows of a key, so this also checks the count.</summary>
+    /// <summary>The rows in key order. A query hides the duplicates in a partition, so this also checks the count.</summary>
     public async Task<string> RowsAsync(params string[] partitionNames)
     {
         var rows = await QueryAsync(["id", "owner", "v"], partitionNames);
@@ -119,7 +124,7 @@ internal sealed class KeyedCollection(SubscriptionServer server, string name)
         return [.. answer.GetProperty("data").EnumerateArray()];
     }
 
-    private List<object> Parse(string rows) =>
+    public List<object> Parse(string rows) =>
     [
         .. rows.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(row => row.Split(':')).Select(parts => new
         {

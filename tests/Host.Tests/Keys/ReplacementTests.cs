@@ -71,6 +71,36 @@ public sealed class ReplacementTests(SubscriptionServer server) : IClassFixture<
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task Replacement_is_rejected_while_an_import_job_writes_to_its_partition()
+    {
+        await server.CreateAsync("importing");
+        var rows = new KeyedCollection(server, "importing");
+        var request = new { data = new[] { new { id = 1, v = 2, vector = new[] { 1, 2 } } }, replaceFilter = "v > 0" };
+        await server.ImportAsync(rows.Name, 1, [1, 2, 3], meanwhile: async () =>
+        {
+            var rejection = await rows.AskAsync("entities/upsert", request);
+            Assert.Equal(8, rejection.GetProperty("code").GetInt32());
+            Assert.Contains("import job", rejection.GetRawText(), StringComparison.Ordinal);
+        });
+        Assert.Equal(2, DeletedBy(await rows.AskAsync("entities/upsert", request)));
+    }
+
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task Replacement_of_more_keys_than_a_page_or_a_history_holds_leaves_one_version()
+    {
+        await using var small = new SubscriptionServer { Configure = o => o with { StreamingNode = new() { RecentKeysMax = 9 } } };
+        await small.InitializeAsync();
+        var rows = await new KeyedCollection(small, "large") { KeyType = "VarChar", HasTenants = true, Shards = 4 }.CreateAsync();
+        AssertOk(await rows.InsertAsync(Version(1)));
+        Assert.Equal(2500, DeletedBy(await rows.ReplaceAsync("wiki", Version(2))));
+        Assert.Equal(2500, await rows.CountAsync());
+
+        static string Version(int v) => string.Join(' ', Enumerable.Range(0, 2500).Select(row => $"{v}/{row}:wiki:{v}"));
+    }
+
+    [Fact]
     public async Task Request_that_cannot_be_applied_whole_changes_nothing()
     {
         var rows = await new KeyedCollection(server, "invalid").CreateAsync();

@@ -21,7 +21,7 @@ public sealed class UniqueKeyTests(SubscriptionServer server) : IClassFixture<Su
         using var stream = await server.FollowAsync(rows.Name);
         AssertOk(await rows.InsertAsync("2:a:2 3:a:2"));
         AssertOk(await rows.InsertAsync("3:a:3"));
-        AssertRejected("row 2: expected each primary key ('id') once, found 1 twice", await rows.InsertAsync("1:a:4 4:a:4 1:a:4"));
+        AssertRejected("row 2: expected each primary key ('id') once, found 1 twice", await rows.InsertAsync("1:a:4 4:a:4 1:a:5"));
         Assert.Equal("1:a:1 2:a:2 3:a:3", await rows.RowsAsync());
         Assert.Equal(["insert 2=2", "insert 3=2", "insert 3=3"], EventReader.Lines(await stream.UntilAsync(await server.NowAsync())));
         await server.CompactAsync(rows.Name);
@@ -50,10 +50,13 @@ public sealed class UniqueKeyTests(SubscriptionServer server) : IClassFixture<Su
         AssertOk(await rows.InsertAsync("1:a:1", "q"));
         AssertOk(await rows.AskAsync("partitions/release", new { partitionNames = new List<string> { "q" } }));
         await RestartIfAsync(restarts);
-        AssertRejected("row 1 is in partition 'q'", await rows.InsertAsync("1:a:2 2:a:2 3:a:2 4:a:2"));
-        AssertRejected("row 1 is in partition 'q'", await rows.UpsertAsync("1:a:2 2:a:2 3:a:2 4:a:2"));
-        AssertRejected("row 1 is in partition 'q'", await rows.ReplaceAsync("a", "1:a:2"));
-        Assert.Contains("already has a row in partition 'q'", await rows.ImportAsync("", "1:a:2"));
+        AssertRejected("key 1 has a row in another partition", await rows.InsertAsync("1:a:2 2:a:2 3:a:2 4:a:2"));
+        AssertRejected("key 1 has a row in another partition", await rows.UpsertAsync("1:a:2 2:a:2 3:a:2 4:a:2"));
+        AssertRejected("key 1 has a row in another partition", await rows.ReplaceAsync("a", "1:a:2"));
+        AssertOk(await rows.AskAsync("collections/release", new { }));
+        AssertRejected("key 1 has a row in another partition", await rows.UpsertAsync("1:a:2"));
+        Assert.Contains("has a row in another partition", await rows.ImportAsync("", "1:a:2"));
+        await rows.LoadAsync();
         Assert.Equal("", await rows.RowsAsync("_default"));
 
         AssertOk(await rows.InsertAsync("5:a:3"));
@@ -105,6 +108,7 @@ public sealed class UniqueKeyTests(SubscriptionServer server) : IClassFixture<Su
         AssertRejected("key 1 has several rows", await rows.ReplaceAsync("second", "2:second:5"));
         AssertRejected("key 1 belongs to a row", await rows.InsertAsync("1:second:2"));
         Assert.Equal(5, await rows.CountAsync());
+        AssertOk(await rows.DeleteAsync("id == 1"));
         AssertOk(await rows.UpsertAsync("1:first:1"));
         AssertOk(await rows.DeleteAsync("owner == 'second'"));
         Assert.Equal("1:first:1", await rows.RowsAsync());

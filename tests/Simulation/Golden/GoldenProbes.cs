@@ -113,7 +113,7 @@ internal sealed class GoldenProbes(GoldenHolds holds, GoldenNames names) : SimSe
     /// <summary>Not disposable, so that the proxy keeps its connection to a deposed owner and a script can show the reply.</summary>
     private sealed class ObservedOwner(IStreamingHandler inner, GoldenProbes probes, GoldenNames names) : IStreamingHandler
     {
-        public async ValueTask<AppendResult> AppendAsync(
+        public async ValueTask<AppendOutcome> AppendAsync(
             PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages, AppendAttempt attempt,
             CancellationToken ct)
         {
@@ -123,9 +123,9 @@ internal sealed class GoldenProbes(GoldenHolds holds, GoldenNames names) : SimSe
             {
                 var result = await probes.TrackAsync(
                     new InFlight(ProxyName, owner, write), () => inner.AppendAsync(pchannel, term, channel, messages, attempt, ct));
-                if (attempt.RepeatedSince is not null)
+                if (attempt.RepeatedSince is not null && result is Written written)
                 {
-                    probes._replies.Add(() => $"{owner} acks the retry of {write} {names.At(pchannel, result.Tick)}");
+                    probes._replies.Add(() => $"{owner} acks the retry of {write} {names.At(pchannel, written.Tick)}");
                 }
 
                 return result;
@@ -136,6 +136,15 @@ internal sealed class GoldenProbes(GoldenHolds holds, GoldenNames names) : SimSe
                 throw;
             }
         }
+
+        public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct) =>
+            inner.FindReceiptAsync(shard, term, key, ct);
+
+        public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct) =>
+            inner.CheckKeysAsync(shard, term, claim, ct);
+
+        public ValueTask ReserveAsync(VChannel shard, Term term, Turn turn, CancellationToken ct) =>
+            inner.ReserveAsync(shard, term, turn, ct);
 
         public ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct) =>
             probes.TrackAsync(

@@ -26,7 +26,6 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
 
     // Each array has one value per key.
     private readonly long[] _acked = new long[Keys];
-    private readonly long[][] _ackedByProxy = [.. Enumerable.Range(0, Proxies).Select(_ => new long[Keys])];
     private readonly long[][] _seen = [.. Enumerable.Range(0, Proxies).Select(_ => new long[Keys])];
     private readonly Dictionary<(int Key, long Value), long[]> _ackedBeforeWrite = [];
     private readonly List<(long At, long[] Acked)> _acks = [];
@@ -118,7 +117,6 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
                 if (reply.IsOk)
                 {
                     tick = reply.Message!.Timestamp;
-                    _ackedByProxy[proxy][key] = value;
                 }
 
                 return reply.IsOk;
@@ -136,20 +134,16 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
         var (began, own) = (world.Scheduler.Now, _sessions[session]);
         List<(string What, long[] Values)> required = level switch
         {
-            ConsistencyLevel.Strong => [("acked writes", [.. _acked]), .. _seen.Select(seen => ("all earlier reads", seen.ToArray()))],
+            ConsistencyLevel.Strong or null =>
+                [("acked writes", [.. _acked]), .. _seen.Select(seen => ("all earlier reads", seen.ToArray()))],
             ConsistencyLevel.Session => [("its own writes", [.. Enumerable.Range(0, Keys).Select(key => key == session ? own.Value : 0)])],
-            ConsistencyLevel.Bounded or null =>
+            ConsistencyLevel.Bounded =>
                 [.. _acks.Where(a => a.At < began - TimeSpan.FromSeconds(5.1).Ticks).TakeLast(1).Select(a => ("old writes", a.Acked))],
             _ => [],
         };
         if (level is ConsistencyLevel.Bounded or null || !isReplicated)
         {
             required.Add(("the earlier reads of its proxy", [.. _seen[proxy]]));
-        }
-
-        if (level is null)
-        {
-            required.Add(("the writes that its proxy has acked", [.. _ackedByProxy[proxy]]));
         }
 
         var guarantee = level switch

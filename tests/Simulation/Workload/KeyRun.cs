@@ -11,34 +11,41 @@ using MiniMilvus.Simulation.World;
 namespace MiniMilvus.Simulation.Workload;
 
 /// <summary>
-/// Checks S17, S18 and S19 through several proxies, while replies are lost, channels change owners and the server crashes. Each round has
-/// keys of its own, so a write with an unknown outcome spoils only that round.
+/// Checks S17 to S19 and S21 to S23 through several proxies, while replies are lost, channels change owners and the server crashes. Each
+/// round has keys of its own, so a write with an unknown outcome spoils only that round.
 /// </summary>
-internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
+internal sealed class KeyRun(SimWorld world, Random random, SimClient client, SimFiles files)
 {
     private const string Owner = "owner";
     private const string OneRow = "S17 within a partition, a key names one row";
     private const string OneVersion = "S19 concurrent replacements leave one version";
+    private const string KeepsOwner = "S21 no write takes the row of another tenant";
     private const int Rounds = 12;
 
     private const string Replaced = "concurrent replacements on two shards were acknowledged";
-    private const string TenantRejected = "an insert was rejected because another tenant has its key";
-    private const string UnloadedRejected = "an insert into an unloaded collection was rejected because another tenant has its key";
+    private const string TenantRejected = "a write was rejected because another tenant has its key";
+    private const string UnloadedRejected = "a write into an unloaded collection was rejected because another tenant has its key";
     private const string PartitionRejected = "a write was rejected because another partition has its key";
     private const string Separated = "a delete by filter took one of two rows of a key";
+    private const string MetImport = "a replacement was rejected because of an import job";
+    private const string Expired = "another tenant took the key of an expired row";
 
     private long _lastKey;
     private bool _hasEnded;
 
     public static IReadOnlyList<string> Required(int seeds) =>
-        seeds < 2 ? [] : [Replaced, TenantRejected, UnloadedRejected, PartitionRejected, Separated];
+        seeds < 2
+            ? []
+            : [Replaced, TenantRejected, UnloadedRejected, PartitionRejected, Separated, MetImport, Expired, Happened.WriteYielded];
 
     public static SeedReport Run(int seed)
     {
         var deployment = seed % 2 == 0 ? Deployment.Cluster : Deployment.Folder;
-        var world = new SimWorld(seed, new SimOptions { Deployment = deployment, Proxies = 3, LostAppendReplies = 0.05 });
+        var files = new SimFiles();
+        var options = new SimOptions { Deployment = deployment, Proxies = 3, LostAppendReplies = 0.05, ImportFiles = files };
+        var world = new SimWorld(seed, options);
         var client = new SimClient(world, new Random(seed), "client") { LossRate = 0.01 };
-        return world.Play(() => new KeyRun(world, new Random((seed * 19) + 7), client).StoryAsync());
+        return world.Play(() => new KeyRun(world, new Random((seed * 19) + 7), client, files).StoryAsync());
     }
 
     private async Task StoryAsync()
@@ -48,9 +55,10 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
         await CreateAsync("partitioned", shards: 2, hasTenants: false);
         await CreateAsync("tenants", shards: 2, hasTenants: true);
         await CreateAsync("unloaded", shards: 1, hasTenants: true);
+        await CreateAsync("expiring", shards: 1, hasTenants: true);
         await client.UntilOkAsync(
             "partition", (s, c) => s.CreatePartition(new() { CollectionName = "partitioned", PartitionName = "a" }, c));
-        foreach (var name in new[] { "one_shard", "two_shards", "partitioned", "tenants" })
+        foreach (var name in new[] { "one_shard", "two_shards", "partitioned", "tenants", "expiring" })
         {
             await LoadAsync(name);
         }
@@ -62,7 +70,8 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
             var claims = new List<(long Key, long Tenant)>();
             await Task.WhenAll(
                 ReplaceAsync("one_shard", round), ReplaceAsync("two_shards", round), DeleteInOnePartitionAsync(round),
-                ClaimAsync("tenants", claims), ClaimAsync("unloaded", unloadedClaims));
+                ClaimAsync("tenants", claims), ClaimAsync("unloaded", unloadedClaims),
+                round % 4 == 0 ? ImportAndExpireAsync(round) : Task.CompletedTask);
             await CheckClaimsAsync("tenants", claims);
             await world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(1500)));
         }
@@ -79,10 +88,8 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
         var replies = await Task.WhenAll(Enumerable.Range(1, 3).Select(async writer =>
         {
             var size = random.Next(1, 6);
-            var fields = Fields([.. Enumerable.Range(0, size).Select(_ => ++_lastKey)], (writer * 10) + size, document);
-            var filter = random.Next(3) == 0 ? $"{document} <= {Owner} <= {document}" : $"{Owner} == {document}";
-            var request = new UpsertRequest { CollectionName = name, NumRows = (uint)size, FieldsData = { fields } };
-            request.ReplaceFilter = filter;
+            var request = Upsert(name, [.. Enumerable.Range(0, size).Select(_ => ++_lastKey)], (writer * 10) + size, document);
+            request.ReplaceFilter = random.Next(3) == 0 ? $"{document} <= {Owner} <= {document}" : $"{Owner} == {document}";
             return document % 2 == 0
                 ? await SendAsync((s, c) => s.Upsert(request.Sent(), c))
                 : await RepeatUntilAcknowledgedAsync(request, key: $"{document}/{writer}");
@@ -146,7 +153,46 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
         }
     }
 
-    /// <summary>Tenants insert one key at the same time, and then again.</summary>
+    /// <summary>An import of tenant 0 meets a replacement. Another tenant gets its keys only when its rows have expired.</summary>
+    private async Task ImportAndExpireAsync(int round)
+    {
+        const string Name = "expiring";
+        var import = new ImportRequest { CollectionName = Name, Files = { $"{round}.json" } };
+        files.Write(import.Files[0], round + 1, 0, 5, isWrong: false);
+        long[] keys = [.. files.KeysOf(round + 1)];
+        var listed = $"id in [{string.Join(',', keys)}]";
+        var replacement = Upsert(Name, [++_lastKey], value: 0, owner: 0);
+        replacement.ReplaceFilter = $"{Owner} == 0";
+        var importing = ImportRun.ImportAsync(world, random, client, import, fails: false);
+        while (!importing.IsCompleted && !world.Violations.Any)
+        {
+            await world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(300)));
+            var reply = await SendAsync((s, c) => s.Upsert(replacement.Sent(), c));
+            Happened.Shared.AddIf(reply.Status?.Reason.Contains("import job", StringComparison.Ordinal) == true, MetImport);
+        }
+
+        await importing;
+        var imported = await ReadAsync(Name, listed, "id");
+        Require(imported.Count is 0 or 5, OneVersion, $"a replacement left the rows [{string.Join(' ', imported)}] of an import");
+
+        await SetTimeToLiveAsync(Name, seconds: 1);
+        await client.UntilTrueAsync("expiry", async () => await ReadAsync(Name, listed, "count(*)") is [0]);
+        await SetTimeToLiveAsync(Name, seconds: 0);
+        var taking = await SendAsync((s, c) => s.Upsert(Upsert(Name, keys[..1], value: 0, owner: 1).Sent(), c));
+        Happened.Shared.AddIf(taking.IsOk, Expired);
+        var owners = await ReadAsync(Name, listed, Owner);
+        Require(owners is [1] || (owners is [] && !taking.IsOk), "S23 expiry is final",
+            $"the expired keys have rows of the tenants [{string.Join(' ', owners)}]");
+    }
+
+    private Task SetTimeToLiveAsync(string name, int seconds)
+    {
+        var request = new AlterCollectionRequest { CollectionName = name };
+        request.Properties.Add(new Contracts.Wire.Common.KeyValuePair { Key = Core.Catalog.TimeToLive.Property, Value = $"{seconds}" });
+        return client.UntilOkAsync("time to live", (s, c) => s.AlterCollection(request.Sent(), c));
+    }
+
+    /// <summary>Tenants write one key at the same time, and then again, each time in another way.</summary>
     private async Task ClaimAsync(string name, List<(long Key, long Tenant)> acknowledged)
     {
         var key = ++_lastKey;
@@ -154,7 +200,17 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
         {
             for (var value = 0; value < 2; value++)
             {
-                var reply = await InsertAsync(name, [key], value, tenant, partition: "", mayBeInvalid: true);
+                var upsert = Upsert(name, [key], value, tenant);
+                var way = random.Next(name == "unloaded" ? 2 : 4);
+                upsert.PartialUpdate = way == 2;
+                if (way == 3)
+                {
+                    upsert.ReplaceFilter = $"id == {key}";
+                }
+
+                var reply = way == 0
+                    ? await InsertAsync(name, [key], value, tenant, partition: "", mayBeInvalid: true)
+                    : await SendAsync((s, c) => s.Upsert(upsert.Sent(), c), mayBeInvalid: true);
                 Happened.Shared.AddIf(IsRejected(reply), name == "unloaded" ? UnloadedRejected : TenantRejected);
                 Require(!IsRejected(reply) || !acknowledged.Contains((key, tenant)), OneRow, $"{name}: tenant {tenant}: {reply.Why}");
                 if (reply.IsOk)
@@ -171,12 +227,15 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
         {
             var count = await ReadAsync(name, $"id == {key}", "count(*)");
             var owners = await ReadAsync(name, $"id == {key}", Owner);
-            Require(count is [1] && owners.SequenceEqual([tenant]), "S17 no insert removes the row of another tenant",
-                $"{name}: tenant {tenant} inserted key {key}, which has {string.Join(' ', count)} rows, of [{string.Join(' ', owners)}]");
+            Require(count is [1] && owners.SequenceEqual([tenant]), KeepsOwner,
+                $"{name}: tenant {tenant} wrote key {key}, which has {string.Join(' ', count)} rows, of [{string.Join(' ', owners)}]");
         }
     }
 
     private static bool IsRejected(Reply<MutationResult> reply) => reply.Status?.Code == 1100;
+
+    private static UpsertRequest Upsert(string name, long[] keys, long value, long owner) =>
+        new() { CollectionName = name, NumRows = (uint)keys.Length, FieldsData = { Fields(keys, value, owner) } };
 
     private static List<FieldData> Fields(long[] keys, long value, long owner)
     {
@@ -198,6 +257,7 @@ internal sealed class KeyRun(SimWorld world, Random random, SimClient client)
         var create = Wire.Create(name, shards);
         var schema = CollectionSchema.Parser.ParseFrom(create.Schema);
         schema.Fields.Add(new FieldSchema { Name = Owner, DataType = DataType.Int64, IsPartitionKey = hasTenants });
+        schema.Fields[^1].DefaultValue = new ValueField { LongData = 0 }; // The files of imports lack this field.
         create.Schema = schema.ToByteString();
         await client.UntilOkAsync($"create {name}", (s, c) => s.CreateCollection(create.Sent(), c));
     }

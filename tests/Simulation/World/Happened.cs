@@ -13,6 +13,7 @@ internal sealed class Happened : IDisposable
     public const string TailFellBehind = "a reader at the tail fell behind the tail buffer and went on from the log";
     public const string DeleteByExpression = "rows were deleted by an expression";
     public const string AppendRepeated = "an append whose reply was lost was sent again and answered";
+    public const string WriteYielded = "a write yielded to the turn of an older one";
     public const string ClockSet = "the machine's clock was set while the server ran";
     public const string MachineLost = "a server on a bucket moved to a new machine";
     public const string ExitProven = "a new container proved by a lock that its predecessor had exited";

@@ -168,7 +168,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
                 Stations = world.Stations,
                 Imports = files => world.Options.ImportFiles ?? files,
                 Coordinator = (coordinator, catalog) => new CommitWatch(coordinator, catalog, world),
-                Owner = owner => seams.Owner(new WatchedOwner(owner, world.Options.LostAppendReplies, world.Random)),
+                Owner = owner => seams.Owner(new WatchedOwner(owner, world.Options.LostAppendReplies, world.Random, world.Violations)),
                 QueryLog = seams.QueryNodeLog,
                 DataLog = seams.DataNodeLog,
                 Queries = node => seams.Queries(new WatchedQueryNode(node, world.Violations)),

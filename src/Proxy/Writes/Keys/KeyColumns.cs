@@ -1,7 +1,7 @@
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Writes;
 
@@ -17,18 +17,7 @@ internal static class KeyColumns
     public static FilterExpression FilterOf(FieldSchema field, IEnumerable<PrimaryKey> keys) => new InFilter(
         new FieldOperand(field), [.. keys.Select(key => key.Text is null ? FilterValue.Of(key.Number) : FilterValue.Of(key.Text))]);
 
-    /// <param name="request">The kind of request, for the message.</param>
-    public static void RequireDistinct(string request, FieldSchema field, Column keys)
-    {
-        var seen = new HashSet<PrimaryKey>(keys.Count);
-        for (var row = 0; row < keys.Count; row++)
-        {
-            var key = RowBatch.KeyOf(keys, row);
-            if (!seen.Add(key))
-            {
-                throw MiniMilvusException.Invalid(
-                    $"{request}, row {row}: expected each primary key ('{field.Name}') once, found {key} twice");
-            }
-        }
-    }
+    /// <summary>For each row, the key of <paramref name="second"/> if it is chosen, and otherwise that of the first column.</summary>
+    public static Column Choose(Column first, Column second, Func<int, bool> isChosen) => ResultColumnGather.Pick(
+        [first, second], [.. Enumerable.Range(0, first.Count).Select(row => new RowPick(isChosen(row) ? 1 : 0, row))]);
 }

@@ -53,13 +53,30 @@ internal sealed class KeyGenerator(IIdAllocator ids, Func<CancellationToken, Val
         return GeneratedKeys.ToColumn(collection.Schema.PrimaryKey, numbers);
     }
 
-    /// <inheritdoc cref="RepeatableIds.NewAsync"/>
-    public ValueTask<(Column Keys, byte[] Result)> NewRepeatableAsync(
-        CollectionRecord collection, int[] shardOfRow, BitArray? isGenerated, CancellationToken ct) =>
-        RepeatableIds.NewAsync(this, collection, shardOfRow, isGenerated, ct);
+    /// <returns>The keys, and for a request with an idempotency key the result to store in its receipts.</returns>
+    public async ValueTask<(Column Keys, byte[] Result)> NewAsync(
+        CollectionRecord collection, int count, KeyedRequest? keyed, CancellationToken ct) => keyed is null
+            ? (await NewAsync(collection, count, ct), [])
+            : await RepeatableIds.NewAsync(this, collection, keyed.Spread(count, collection.Channels.Length), isGenerated: null, ct);
 
-    /// <summary>New keys in the shards of the old ones, so that a row and what it replaces change in one append.</summary>
-    public async ValueTask<Column> NewBesideAsync(CollectionRecord collection, Column old, CancellationToken ct)
+    /// <summary>Replaces some of the keys of an upsert by new ones.</summary>
+    /// <inheritdoc cref="NewAsync(CollectionRecord, int, KeyedRequest?, CancellationToken)"/>
+    public async ValueTask<(Column Keys, byte[] Result)> NewWhereAsync(
+        CollectionRecord collection, Column given, BitArray isGenerated, KeyedRequest? keyed, CancellationToken ct)
+    {
+        if (!isGenerated.HasAnySet())
+        {
+            return (given, []);
+        }
+
+        var (generated, result) = keyed is null
+            ? (await NewBesideAsync(collection, given, ct), [])
+            : await RepeatableIds.NewAsync(this, collection, RepeatableIds.ShardsOf(collection, given), isGenerated, ct);
+        return (KeyColumns.Choose(given, generated, isGenerated.Get), result);
+    }
+
+    /// <summary>New keys in the shards of the old ones, so that each round and each attempt sends a row to the same shard.</summary>
+    private async ValueTask<Column> NewBesideAsync(CollectionRecord collection, Column old, CancellationToken ct)
     {
         var shards = collection.Channels.Length;
         if (shards == 1)

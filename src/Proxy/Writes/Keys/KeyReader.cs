@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
@@ -8,31 +9,25 @@ using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Writes;
 
-/// <summary>A live row, as far as the rules about keys need it.</summary>
-/// <param name="Tenant">The value of the partition key, or null if the collection has none.</param>
-internal readonly record struct KeyedRow(PrimaryKey Key, FilterValue Tenant);
-
-/// <summary>Reads all rows of given keys from the query nodes. An ordinary query returns only the newest row of each key.</summary>
+/// <summary>Reads all rows of given keys from the query nodes. An ordinary query hides the duplicates within a partition.</summary>
 internal sealed class KeyReader(Retriever retriever)
 {
     private const int PageKeys = 16_384;
     private const long PageBytes = 16L << 20;
 
-    /// <summary>The partitions and parts that have rows. A delete also removes those that a running import has written.</summary>
-    public static IEnumerable<PartitionRecord> WithHiddenParts(CollectionRecord collection) =>
-        collection.Partitions.Where(p => p.State is DdlState.Created or DdlState.Importing);
-
+    /// <param name="partition">One, or <see cref="PartitionId.All"/>. The rows that a running import has written to it count too.</param>
     /// <param name="filter">If given, only the rows that pass it are returned.</param>
     public async ValueTask<List<KeyedRow>> ReadAsync(
-        CollectionRecord collection, IEnumerable<PartitionRecord> partitions, IEnumerable<PrimaryKey> keys, FilterExpression? filter,
+        CollectionRecord collection, PartitionId partition, IEnumerable<PrimaryKey> keys, FilterExpression? filter,
         ReadSnapshot snapshot, CancellationToken ct)
     {
         var rows = new List<KeyedRow>();
         var (keyField, tenantField) = (collection.Schema.PrimaryKey, collection.Schema.PartitionKey);
+        var covered = collection.Partitions.Where(p => p.State is DdlState.Created or DdlState.Importing && partition.Covers(p.Id));
         var request = Retriever.RequestFor(collection) with
         {
-            Partitions = [.. partitions.Select(p => p.Id)],
-            OutputFields = tenantField is null ? [keyField.Id] : [keyField.Id, tenantField.Id],
+            Partitions = [.. covered.Select(p => p.Id)],
+            OutputFields = tenantField is null ? [keyField.Id, RowId.PartitionField] : [keyField.Id, RowId.PartitionField, tenantField.Id],
             PageBytes = PageBytes,
         };
         if (request.Partitions.IsEmpty)
@@ -62,6 +57,6 @@ internal sealed class KeyReader(Retriever retriever)
         return rows;
     }
 
-    private static IEnumerable<KeyedRow> RowsOf(ImmutableArray<Column> columns) => KeyColumns.KeysOf(columns[0])
-        .Select((key, row) => new KeyedRow(key, columns.Length > 1 ? columns[1].ValueAt(row) : FilterValue.Null));
+    private static IEnumerable<KeyedRow> RowsOf(ImmutableArray<Column> columns) => RowId.AllOf(columns[0], columns)
+        .Select((id, row) => new KeyedRow(id.Key, RowOwner.Of(id.Partition, columns.ElementAtOrDefault(2), row)));
 }

@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Text;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Messages;
 
@@ -10,9 +11,9 @@ internal static class Footprints
 {
     private const int TermsMax = 256;
 
-    public static FilterFootprint Of(FilterExpression filter)
+    public static FilterFootprint Of(FilterExpression filter, PartitionId partition)
     {
-        var terms = new SortedSet<ulong>();
+        var terms = new SortedSet<ulong>(FilterFootprint.Of(partition).Terms);
         Add(filter, terms);
         return new FilterFootprint([.. terms]);
     }

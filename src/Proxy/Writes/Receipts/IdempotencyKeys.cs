@@ -2,6 +2,7 @@ using System.Globalization;
 using Grpc.Core;
 using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Grpc;
@@ -15,6 +16,9 @@ internal sealed record IdempotencyKey(string Text, bool IsGenerated, Timestamp? 
 {
     /// <summary>The user whose <see cref="FairShare"/> the key counts toward, if any.</summary>
     public string? User { get; init; }
+
+    /// <inheritdoc cref="AppendKey.IsOriginal"/>
+    public bool IsOriginal { get; init; }
 
     /// <summary>False if no earlier attempt can have been applied.</summary>
     public bool MayBeRepeat => !IsGenerated || SentAfter is not null;
@@ -49,10 +53,15 @@ internal static class IdempotencyKeys
         }
 
         var sentAfter = headers.GetValue(IdempotencyHeaders.SentAfter);
-        return new IdempotencyKey(text, sentAfter is not null, Parse(sentAfter)) { User = AccessInterceptor.RequesterOf(call)?.User };
+        return new IdempotencyKey(text, sentAfter is not null, Parse(sentAfter))
+        {
+            User = AccessInterceptor.RequesterOf(call)?.User,
+            IsOriginal = sentAfter == IdempotencyHeaders.Original,
+        };
     }
 
-    private static Timestamp? Parse(string? sentAfter) => sentAfter is null or IdempotencyHeaders.FirstAttempt ? null
+    private static Timestamp? Parse(string? sentAfter) =>
+        sentAfter is null or IdempotencyHeaders.FirstAttempt or IdempotencyHeaders.Original ? null
         : ulong.TryParse(sentAfter, NumberStyles.None, CultureInfo.InvariantCulture, out var value) ? new Timestamp(value)
         : throw MiniMilvusException.Invalid(
             $"{IdempotencyHeaders.SentAfter}: expected '{IdempotencyHeaders.FirstAttempt}' or a timestamp, found '{sentAfter}'");

@@ -5,7 +5,6 @@ using System.Security.Cryptography;
 using System.Text;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 
@@ -65,76 +64,77 @@ internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<u
     }
 
     /// <summary>
-    /// Adds the key to the writes. The other shards get a write without rows, because an earlier attempt may have written to them: one
-    /// with another payload, or a delete that matched other rows.
+    /// Adds a write without rows for each other shard, because an earlier attempt may have written to it: one with another payload, or a
+    /// delete that matched other rows. A replacement already covers all shards.
     /// </summary>
-    /// <param name="resultOf">The result to store in the receipt of a write.</param>
-    public ImmutableArray<ShardWrite> Attach(
-        IEnumerable<VChannel> shards, ImmutableArray<ShardWrite> writes, Func<ShardWrite, ReadOnlyMemory<byte>> resultOf) =>
-    [
-        .. writes.Select(write => write with { Request = this, Result = resultOf(write) }),
-        .. shards.Where(shard => MayBeRepeat && !writes.Any(write => write.Channel == shard)).Select(WithoutRows),
-    ];
+    public ImmutableArray<ShardWrite> WithOtherShards(ImmutableArray<ShardWrite> writes, ImmutableArray<VChannel> shards) =>
+        MayBeRepeat && !IsReplacement
+            ? [.. writes, .. shards.Except(writes.Select(write => write.Channel)).Select(shard => new ShardWrite(shard, [], 0))]
+            : writes;
 
-    public ShardWrite WithoutRows(VChannel shard) => new(shard, [], 0) { Request = this };
-
-    public async ValueTask<AppendResult> AppendAsync(
-        IStreamingClient streaming, ShardWrite write, ImmutableArray<MessageBody> messages, CancellationToken ct)
+    public async ValueTask<AppendOutcome> AppendAsync(IWriteClient streaming, ShardWrite write, CancellationToken ct)
     {
-        var receipt = new WriteReceipt(Hash(write.Channel.Name), fingerprint, Encode(write));
-        var sent = new AppendKey(receipt) { SentAfter = key.SentAfter, IsLookup = write.IsLookup, User = key.User };
-        MiniMilvusException? rejection = null;
-        for (var other = 0; ; other++)
+        var sent = KeyOf(write.Channel, fingerprint, Encode(write));
+        try
+        {
+            var outcome = await streaming.WriteAsync(write.Channel, write.Messages, write.Condition, sent, ct);
+            if (outcome is Written written)
+            {
+                Remember(write.Channel, sent.Receipt, written.Tick, isRepeat: false);
+            }
+            else if (outcome is Repeated repeated)
+            {
+                Remember(write.Channel, repeated.Receipt, repeated.Tick, isRepeat: true);
+            }
+
+            return outcome;
+        }
+        catch (MiniMilvusException e) when (MayBeMismatch(e) && otherFingerprints.Value.Length > 0)
+        {
+            if (await LookUpAsync(streaming, write.Channel, ct) is { } first)
+            {
+                return first;
+            }
+
+            throw; // The key is unused, so the write was invalid for another reason.
+        }
+        catch (MiniMilvusException e)
+        {
+            NoteFailure(e);
+            throw;
+        }
+    }
+
+    /// <summary>Collects the receipt of a shard, if it has one. Nothing is written.</summary>
+    public async Task<Repeated?> LookUpAsync(IWriteClient streaming, VChannel shard, CancellationToken ct)
+    {
+        for (var others = 0; ; others++)
         {
             try
             {
-                var appended = await streaming.AppendKeyedAsync(write.Channel, sent.IsLookup ? [] : messages, sent, ct);
-                var result = (appended.Earlier ?? receipt).Result;
-                if (IsReplacement && result.Length >= sizeof(int))
+                var tried = others == 0 ? fingerprint : otherFingerprints.Value[others - 1];
+                var first = await streaming.FindReceiptAsync(shard, KeyOf(shard, tried, result: default), ct);
+                if (first is not null)
                 {
-                    _deleted[write.Channel] = BinaryPrimitives.ReadInt32LittleEndian(result.Span[^sizeof(int)..]);
-                    result = result[..^sizeof(int)];
+                    Remember(shard, first.Receipt, first.Tick, isRepeat: true);
                 }
 
-                _shards[write.Channel] = (result, appended.Earlier is not null, appended.Tick);
-                return appended;
+                return first;
             }
-            catch (MiniMilvusException e) when (e is { Kind: ErrorKind.Invalid, Reason: ErrorReason.InvalidParameter })
+            catch (MiniMilvusException e) when (MayBeMismatch(e) && others < otherFingerprints.Value.Length)
             {
-                // The shard may have a receipt with another fingerprint. Lookups find out, and write nothing.
-                rejection ??= e;
-                if (other == otherFingerprints.Value.Length)
-                {
-                    throw;
-                }
-
-                sent = sent with { Receipt = receipt with { Fingerprint = otherFingerprints.Value[other] }, IsLookup = true };
+                continue;
             }
-            catch (MiniMilvusException e) when (e.Reason == ErrorReason.WriteConflict && rejection is not null)
+            catch (MiniMilvusException e)
             {
-                throw rejection; // The key is unused, so the write was invalid for another reason.
-            }
-            catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.OutcomeUnknown)
-            {
-                IsUnanswered |= e.Reason is not (ErrorReason.RateLimited or ErrorReason.DiskFull);
+                NoteFailure(e);
                 throw;
             }
         }
     }
 
-    /// <summary>Collects the receipt of a shard, if it has one. Nothing is written.</summary>
-    public async Task<bool> LookUpAsync(IStreamingClient streaming, VChannel shard, CancellationToken ct)
-    {
-        try
-        {
-            await AppendAsync(streaming, WithoutRows(shard) with { IsLookup = true }, [], ct);
-            return true;
-        }
-        catch (MiniMilvusException e) when (e.Reason == ErrorReason.WriteConflict)
-        {
-            return false;
-        }
-    }
+    /// <summary>Whether the shard may have a receipt with another fingerprint.</summary>
+    private static bool MayBeMismatch(MiniMilvusException e) => e is { Kind: ErrorKind.Invalid, Reason: ErrorReason.InvalidParameter };
 
     private static ReadOnlyMemory<byte> Encode(ShardWrite write)
     {
@@ -147,6 +147,29 @@ internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<u
         write.Result.CopyTo(result);
         BinaryPrimitives.WriteInt32LittleEndian(result.AsSpan(write.Result.Length), deleted);
         return result;
+    }
+
+    private void NoteFailure(MiniMilvusException e) => IsUnanswered |=
+        e is { Kind: ErrorKind.Unavailable or ErrorKind.OutcomeUnknown, Reason: not (ErrorReason.RateLimited or ErrorReason.DiskFull) };
+
+    private AppendKey KeyOf(VChannel shard, ulong payload, ReadOnlyMemory<byte> result) =>
+        new(new WriteReceipt(Hash(shard.Name), payload, result))
+        {
+            SentAfter = key.SentAfter,
+            User = key.User,
+            IsOriginal = key.IsOriginal,
+        };
+
+    private void Remember(VChannel shard, WriteReceipt receipt, Timestamp tick, bool isRepeat)
+    {
+        var result = receipt.Result;
+        if (IsReplacement && result.Length >= sizeof(int))
+        {
+            _deleted[shard] = BinaryPrimitives.ReadInt32LittleEndian(result.Span[^sizeof(int)..]);
+            result = result[..^sizeof(int)];
+        }
+
+        _shards[shard] = (result, isRepeat, tick);
     }
 
     private UInt128 Hash(string scope) =>

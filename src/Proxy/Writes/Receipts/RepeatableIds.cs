@@ -13,7 +13,7 @@ namespace MiniMilvus.Proxy.Writes;
 internal static class RepeatableIds
 {
     /// <param name="shardOfRow">The same in every attempt.</param>
-    /// <param name="isGenerated">For a partial upsert: which rows use their generated key. Null if all do.</param>
+    /// <param name="isGenerated">For an upsert: which rows use their generated key. Null if all do.</param>
     /// <returns>A key for every row, and the result to store in the receipts.</returns>
     public static async ValueTask<(Column Keys, byte[] Result)> NewAsync(
         KeyGenerator generator, CollectionRecord collection, int[] shardOfRow, BitArray? isGenerated, CancellationToken ct)
@@ -56,6 +56,14 @@ internal static class RepeatableIds
         }
 
         return ResultColumnGather.Pick([.. sources], picks);
+    }
+
+    /// <summary>The planned keys, but on each shard that has a receipt, the keys that it has stored.</summary>
+    public static Column Adopt(KeyedRequest request, CollectionRecord collection, Column? given, Column planned)
+    {
+        var shardOfRow = ShardsOf(collection, planned);
+        var stored = Restore(request, collection, shardOfRow, given ?? planned);
+        return KeyColumns.Choose(planned, stored, row => request.HasReceipt(collection.Channels[shardOfRow[row]]));
     }
 
     public static int[] ShardsOf(CollectionRecord collection, Column keys) =>

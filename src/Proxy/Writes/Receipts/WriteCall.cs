@@ -21,7 +21,7 @@ internal delegate IMessage? RequestConverter(WireSchema schema);
 /// <param name="convert">Null for a gRPC call.</param>
 internal sealed class WriteCall(
     string database, IMessage request, IdempotencyKey? key, RequestConverter? convert, Func<CollectionRecord, bool> mayRepeatIn,
-    FormerOwners owners, IStreamingClient streaming)
+    FormerOwners owners, IWriteClient streaming)
 {
     private ulong? _fingerprint;
     private KeyedRequest? _attempt;
@@ -83,7 +83,7 @@ internal sealed class WriteCall(
         {
             var attempt = _attempt = NewAttempt(collection, ct);
             var found = await Task.WhenAll(collection.Channels.Select(shard => attempt.LookUpAsync(streaming, shard, ct)));
-            return found.Contains(true) && Versions(collection, ct).FirstOrDefault().Request is { } sent
+            return found.Any(receipt => receipt is not null) && Versions(collection, ct).FirstOrDefault().Request is { } sent
                 ? Collect(collection, sent, attempt)
                 : default;
         }
@@ -107,7 +107,7 @@ internal sealed class WriteCall(
         }
 
         return (true, sent is DeleteRequest
-            ? DeleteHandler.Result(collection, keys?.Count ?? attempt.Results.Sum(DeleteHandler.DecodeRows), attempt.Tick)
+            ? DeleteHandler.Result(collection, keys?.Count ?? attempt.Results.Sum(DeletePlan.DecodeRows), attempt.Tick)
             : InsertHandler.Result(
                 RepeatableIds.Restore(attempt, collection, shardOfRow, keys), attempt.Tick, sent is UpsertRequest, attempt.Deleted));
     }

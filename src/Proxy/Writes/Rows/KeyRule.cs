@@ -7,6 +7,6 @@ internal enum KeyRule
     BySchema,
     /// <summary>Always given: they name the rows to replace (upsert), or the collection allows inserting into an auto-id field.</summary>
     Given,
-    /// <summary>Given or generated: the collection allows inserting into an auto-id field.</summary>
+    /// <summary>Given or generated: the collection allows inserting into an auto-id field, or the request is a replacement.</summary>
     Either,
 }

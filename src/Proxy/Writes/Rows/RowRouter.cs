@@ -4,41 +4,11 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Proxy.Writes;
-
-/// <summary>The messages to append atomically to one shard.</summary>
-internal sealed record ShardWrite(VChannel Channel, ImmutableArray<MessageBody> Messages, int Rows)
-{
-    /// <summary>Null if the request has no idempotency key.</summary>
-    public KeyedRequest? Request { get; init; }
-
-    /// <summary>Stored in the receipt.</summary>
-    public ReadOnlyMemory<byte> Result { get; init; }
-
-    /// <summary>Only asks whether the shard has applied an earlier attempt.</summary>
-    public bool IsLookup { get; init; }
-
-    /// <summary>Is sent only if the request's other writes were applied by the same call, so its receipt proves that they were.</summary>
-    public bool IsLast { get; init; }
-
-    /// <summary>For a replacement: how many other rows it deletes. Stored in the receipt.</summary>
-    public int? Deleted { get; init; }
-
-    /// <summary>Checks the write's condition again after a conflict, and returns the timestamp at which it held.</summary>
-    public Func<CancellationToken, ValueTask<Timestamp>>? Recheck { get; init; }
-
-    /// <inheritdoc cref="DeleteBody.IfUnchangedSince"/>
-    public ShardWrite IfUnchangedSince(Timestamp since) =>
-        this with { Messages = [.. Messages.Select(m => m is DeleteBody delete ? delete with { IfUnchangedSince = since } : m)] };
-
-    /// <param name="messages"><see cref="Messages"/>, possibly adapted to a newer schema.</param>
-    public ValueTask<AppendResult> AppendAsync(IStreamingClient streaming, ImmutableArray<MessageBody> messages, CancellationToken ct) =>
-        Request?.AppendAsync(streaming, this, messages, ct) ?? streaming.AppendAsync(Channel, messages, ct);
-}
 
 /// <summary>
 /// Station 3: routes each row to a shard by the hash of its primary key, and splits the rows into messages of bounded size. If there is one
@@ -49,7 +19,7 @@ internal sealed class RowRouter(ProxyOptions options, TokenForwarder tokens)
     public ImmutableArray<ShardWrite> Route(CollectionRecord collection, PartitionId partition, RowBatch rows)
     {
         var texts = TokenForwarder.Find(rows);
-        rows = VectorNarrower.Narrow(collection.Schema, rows);
+        rows = VectorNarrower.Narrow(collection.Schema, WithNewFields(collection.Schema, rows));
         var bytes = rows.Columns.Sum(ColumnCodec.EncodedBytes);
         if (bytes > options.RequestBytesMax)
         {
@@ -62,7 +32,7 @@ internal sealed class RowRouter(ProxyOptions options, TokenForwarder tokens)
             return [new ShardWrite(collection.Channels[0], tokens.Limit([Message(collection, partition, rows, texts)]), rows.Count)];
         }
 
-        var shards = RowsOfShards(rows, collection.Channels.Length);
+        var shards = RowsOfShards(rows.PrimaryKeyColumn, collection.Channels.Length);
         var writes = ImmutableArray.CreateBuilder<ShardWrite>();
         for (var shard = 0; shard < shards.Length; shard++)
         {
@@ -78,10 +48,9 @@ internal sealed class RowRouter(ProxyOptions options, TokenForwarder tokens)
     }
 
     /// <summary>For each shard, the delete of the old keys followed by the new rows (S6). A row is in the shard of its old key.</summary>
-    public ImmutableArray<ShardWrite> RouteUpsert(
-        CollectionRecord collection, PartitionId partition, Column oldKeys, RowBatch rows, Timestamp? ifUnchangedSince)
+    public ImmutableArray<ShardWrite> RouteUpsert(CollectionRecord collection, PartitionId partition, Column oldKeys, RowBatch rows)
     {
-        var deletes = RouteDeletes(collection, partition, oldKeys, default, ifUnchangedSince).ToDictionary(w => w.Channel);
+        var deletes = RouteDeletes(collection, partition, oldKeys).ToDictionary(w => w.Channel);
         var inserts = Route(collection, partition, rows);
         return [.. inserts.Select(w => w with { Messages = [.. deletes[w.Channel].Messages, .. w.Messages] })];
     }
@@ -96,20 +65,17 @@ internal sealed class RowRouter(ProxyOptions options, TokenForwarder tokens)
     /// <summary>Groups deletes of the given keys by shard.</summary>
     /// <param name="matchedAt">The timestamp at which a filter matched the keys, or zero if the client listed them.</param>
     public ImmutableArray<ShardWrite> RouteDeletes(
-        CollectionRecord collection, PartitionId partition, Column keys, Timestamp matchedAt = default, Timestamp? ifUnchangedSince = null)
+        CollectionRecord collection, PartitionId partition, Column keys, Timestamp matchedAt = default)
     {
         var batch = new RowBatch(keys.Field, [keys]);
-        var shards = RowsOfShards(batch, collection.Channels.Length);
+        var shards = RowsOfShards(keys, collection.Channels.Length);
         var writes = ImmutableArray.CreateBuilder<ShardWrite>();
         for (var shard = 0; shard < shards.Length; shard++)
         {
             if (shards[shard].Count > 0)
             {
                 var messages = Chunks(batch, shards[shard]).Select(
-                    chunk => (MessageBody)new DeleteBody(collection.Id, partition, keys.Take(chunk.Span).Pack())
-                    {
-                        MatchedAt = matchedAt, IfUnchangedSince = ifUnchangedSince,
-                    });
+                    chunk => (MessageBody)new DeleteBody(collection.Id, partition, keys.Take(chunk.Span).Pack()) { MatchedAt = matchedAt });
                 writes.Add(new ShardWrite(collection.Channels[shard], [.. messages], shards[shard].Count));
             }
         }
@@ -125,20 +91,37 @@ internal sealed class RowRouter(ProxyOptions options, TokenForwarder tokens)
             Texts = texts,
         };
 
-    private static List<int>[] RowsOfShards(RowBatch rows, int shards)
+    public static List<int>[] RowsOfShards(Column keys, int shards)
     {
+        if (shards == 1)
+        {
+            return [[.. Enumerable.Range(0, keys.Count)]];
+        }
+
         var of = new List<int>[shards];
         for (var shard = 0; shard < shards; shard++)
         {
-            of[shard] = new List<int>(shards == 1 ? rows.Count : (rows.Count / shards) + 1);
+            of[shard] = new List<int>((keys.Count / shards) + 1);
         }
 
-        for (var row = 0; row < rows.Count; row++)
+        for (var row = 0; row < keys.Count; row++)
         {
-            of[rows.KeyAt(row).ShardAmong(shards)].Add(row);
+            of[RowBatch.KeyOf(keys, row).ShardAmong(shards)].Add(row);
         }
 
         return of;
+    }
+
+    /// <summary>Fields that were added since the rows were validated get their default value or null (S11).</summary>
+    private static RowBatch WithNewFields(CollectionSchema schema, RowBatch rows)
+    {
+        if (rows.Columns.Length == schema.Fields.Length)
+        {
+            return rows;
+        }
+
+        var added = schema.Fields.Where(f => rows.Find(f.Id) is null).Select(f => ColumnTypes.Of(f).NewDefault(f, rows.Count));
+        return new RowBatch(rows.PrimaryKeyColumn.Field, [.. rows.Columns, .. added]);
     }
 
     private List<ReadOnlyMemory<int>> Chunks(RowBatch rows, List<int> selected)

@@ -1,0 +1,215 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Time;
+
+namespace MiniMilvus.StreamingNode.Keys;
+
+// An insert of the keys 2 and 3 arrives as "Delete 2 3, Insert 2 3". What enters the log depends on what the owner knows:
+//
+//   keys in the table    the log gets
+//   1                    Insert 2 3
+//   1 2                  Delete 2, Insert 2 3
+//   no complete table    Delete 2 3, Insert 2 3
+//
+// All three give the same rows. The first is cheaper, because no reader has to look the keys up or store their deletes. The same table
+// tells a proxy that no other tenant or partition has these keys, so that it need not read any row.
+
+/// <summary>
+/// The <see cref="KeyTable"/> of each shard on one log (decision 33). The tables are a cache: <see cref="KeyLoader"/> fills them, and the
+/// largest is evicted when memory runs out. Thread-safe.
+/// </summary>
+/// <param name="lastTick">The first tick of the term.</param>
+internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<VChannel, ShardKeys> _shards = [];
+    private readonly Reservation _memory = quota.Charge();
+
+    /// <summary>How many more keys fit in memory.</summary>
+    public long FreeKeys => Math.Max(0, quota.BytesMax - quota.Used) / KeyTable.BytesPerKeyMax;
+
+    /// <summary>Begins the table of a shard that has never had rows. Generated keys are always new, so theirs can wait.</summary>
+    public void TrackEmpty(VChannel shard, CollectionSchema schema)
+    {
+        if (!schema.PrimaryKey.IsAutoId)
+        {
+            EndLoad(Track(shard, schema), completeAbove: Timestamp.Zero);
+        }
+    }
+
+    /// <summary>Begins a table that receives the keys of all later appends.</summary>
+    public ShardKeys Track(VChannel shard, CollectionSchema schema)
+    {
+        lock (_lock)
+        {
+            Evict(shard);
+            var keys = new ShardKeys(shard, schema.PartitionKey?.Id) { CompleteAbove = lastTick };
+            _shards[shard] = keys;
+            _memory.Add(keys.Table.Bytes);
+            return keys;
+        }
+    }
+
+    public bool IsTracked(VChannel shard)
+    {
+        lock (_lock)
+        {
+            return _shards.ContainsKey(shard);
+        }
+    }
+
+    /// <summary>Makes room for the keys of a load.</summary>
+    public void Reserve(ShardKeys shard, long keys) => Change(shard, table => table.Reserve(keys));
+
+    public void Load(ShardKeys shard, PartitionId partition, Column keys, Column? tenants) =>
+        Change(shard, table => table.Add(partition, keys, tenants));
+
+    /// <param name="isEvictable">False if another load would bring the same keys again.</param>
+    public void EndLoad(ShardKeys shard, Timestamp completeAbove, bool isEvictable = true)
+    {
+        lock (_lock)
+        {
+            shard.CompleteAbove = completeAbove;
+            shard.EvictableFrom = isEvictable ? 0 : 2L * shard.Table.Count;
+        }
+    }
+
+    public void Evict(VChannel shard)
+    {
+        lock (_lock)
+        {
+            if (_shards.Remove(shard, out var keys))
+            {
+                _memory.Add(-keys.Table.Bytes);
+            }
+        }
+    }
+
+    /// <returns>The answer for the rows that were committed above <c>CompleteAbove</c>. All other rows are in files.</returns>
+    public (KeyCheck Check, Timestamp CompleteAbove) Check(VChannel shard, KeyClaim claim)
+    {
+        lock (_lock)
+        {
+            return _shards.TryGetValue(shard, out var keys) && !keys.IsLoading
+                ? (new KeyCheck(keys.Table.FindSuspects(claim).Count == 0, lastTick), keys.CompleteAbove)
+                : (new KeyCheck(IsFree: false, lastTick), lastTick);
+        }
+    }
+
+    /// <summary>False only if it is certain that no row in the scope has got one of the inserted keys since a timestamp.</summary>
+    public bool MayBeTaken(VChannel shard, InsertBody insert, KeyScope scope, Timestamp since)
+    {
+        lock (_lock)
+        {
+            return !_shards.TryGetValue(shard, out var keys) || keys.CompleteAbove > since
+                || keys.Table.FindSuspects(new(insert.Partition, insert.Rows.PrimaryKeyColumn, keys.TenantsOf(insert), scope)).Count > 0;
+        }
+    }
+
+    /// <summary>The messages for the log: implied deletes lose their new keys, and are omitted if none is left.</summary>
+    public ImmutableArray<MessageBody> Trim(VChannel shard, ImmutableArray<MessageBody> bodies)
+    {
+        lock (_lock)
+        {
+            if (!_shards.TryGetValue(shard, out var keys) || keys.CompleteAbove != Timestamp.Zero)
+            {
+                return bodies;
+            }
+
+            var needed = ImmutableArray.CreateBuilder<MessageBody>(bodies.Length);
+            foreach (var body in bodies)
+            {
+                if (body is not DeleteBody { IsImplied: true } implied)
+                {
+                    needed.Add(body);
+                }
+                else if (keys.Table.FindSuspects(new(implied.Partition, implied.Keys, null, KeyScope.OwnPartition)) is [_, ..] rows)
+                {
+                    needed.Add(rows.Count == implied.Keys.Count ? implied : implied with { Keys = implied.Keys.Take([.. rows]).Pack() });
+                }
+            }
+
+            return needed.DrainToImmutable();
+        }
+    }
+
+    /// <param name="tick">The commit tick of the append.</param>
+    public void Record(VChannel shard, ImmutableArray<MessageBody> bodies, Timestamp tick)
+    {
+        lock (_lock)
+        {
+            lastTick = tick;
+            if (!_shards.TryGetValue(shard, out var keys))
+            {
+                return;
+            }
+
+            foreach (var body in bodies)
+            {
+                switch (body)
+                {
+                    case InsertBody insert:
+                        MakeRoom(keys, insert.Rows.Count);
+                        Load(keys, insert.Partition, insert.Rows.PrimaryKeyColumn, keys.TenantsOf(insert));
+                        break;
+                    case DropPartitionBody drop:
+                        keys.Table.Drop(drop.Partition);
+                        break;
+                    case DropCollectionBody:
+                        Evict(shard);
+                        break;
+                }
+            }
+        }
+    }
+
+    public void Dispose() => _memory.Dispose();
+
+    /// <summary>Does nothing if the table has been evicted.</summary>
+    private void Change(ShardKeys keys, Action<KeyTable> change)
+    {
+        lock (_lock)
+        {
+            if (_shards.GetValueOrDefault(keys.Shard) == keys)
+            {
+                var before = keys.Table.Bytes;
+                change(keys.Table);
+                _memory.Add(keys.Table.Bytes - before);
+            }
+        }
+    }
+
+    /// <summary>The growing table may itself be evicted. Unflushed keys can exceed the quota, but the backlog bounds them.</summary>
+    private void MakeRoom(ShardKeys growing, int keys)
+    {
+        var growth = growing.Table.GrowthFor(keys);
+        while (growth > 0 && growth > quota.BytesMax - quota.Used && _shards.ContainsKey(growing.Shard)
+            && _shards.Values.Where(s => s.Table.Count >= s.EvictableFrom).MaxBy(s => s.Table.Bytes) is { } largest)
+        {
+            Evict(largest.Shard);
+        }
+    }
+
+    /// <summary>Guarded by the lock of its <see cref="KeyOwners"/>.</summary>
+    internal sealed class ShardKeys(VChannel shard, FieldId? tenantField)
+    {
+        public VChannel Shard => shard;
+
+        public KeyTable Table { get; } = new();
+
+        /// <summary>The table has the keys of all rows that were committed above this tick.</summary>
+        public required Timestamp CompleteAbove { get; set; }
+
+        /// <summary>With fewer keys, an eviction would not be worth the next load.</summary>
+        public long EvictableFrom { get; set; } = long.MaxValue;
+
+        public bool IsLoading => EvictableFrom == long.MaxValue;
+
+        public Column? TenantsOf(InsertBody insert) => tenantField is { } field ? insert.Rows.Find(field) : null;
+    }
+}
