@@ -21,7 +21,7 @@ public sealed class MessageWaitingTests
 
     public MessageWaitingTests()
     {
-        _waiting = new MessageWaiting(new MessageRoom(memoryBytes: 3, _time));
+        _waiting = new MessageWaiting(new MessageRoom(memoryBytes: 3, _time), _time);
         _ = _waiting.InvokeAsync(CallWith(200 * MiB), _ => _firstAnswered.Task);
     }
 

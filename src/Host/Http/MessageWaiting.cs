@@ -15,7 +15,7 @@ namespace MiniMilvus.Host.Http;
 /// <summary>
 /// Gives each gRPC and REST call its <see cref="CallMemory"/>, from before its request is read until its response has been sent (Q21).
 /// </summary>
-internal sealed class MessageWaiting(MessageRoom room)
+internal sealed class MessageWaiting(MessageRoom room, TimeProvider time)
 {
     /// <summary>A flag, then the message's length.</summary>
     private const int PrefixBytes = 5;
@@ -79,7 +79,7 @@ internal sealed class MessageWaiting(MessageRoom room)
 
             if (method.Type is MethodType.Unary or MethodType.ServerStreaming)
             {
-                await ReserveRequestAsync(context, call, isFromRole);
+                await ReserveRequestAsync(context, method, call, isFromRole);
             }
         }
         catch (MiniMilvusException e)
@@ -99,7 +99,7 @@ internal sealed class MessageWaiting(MessageRoom room)
         }
     }
 
-    private async ValueTask ReserveRequestAsync(HttpContext context, CallMemory call, bool isFromRole)
+    private async ValueTask ReserveRequestAsync(HttpContext context, IMethod method, CallMemory call, bool isFromRole)
     {
         var reader = context.Request.BodyReader;
         var reading = reader.ReadAtLeastAsync(PrefixBytes, context.RequestAborted);
@@ -127,7 +127,8 @@ internal sealed class MessageWaiting(MessageRoom room)
         RequireFits(bytes);
         await call.ReserveMessageAsync(bytes, Math.Min(bytes, MessageRoom.UnreadBytesMax), context.RequestAborted);
         var single = new SingleMessageReader(reader, PrefixBytes + bytes, call);
-        if (!read.IsCompleted)
+        var retry = NodeRetry.Of(context.Request.Headers, method, time);
+        if (!read.IsCompleted || retry is not null)
         {
             context.Features.Set<IRequestBodyPipeFeature>(single);
         }
@@ -140,6 +141,8 @@ internal sealed class MessageWaiting(MessageRoom room)
             // The library decompresses into a buffer that doubles as it grows.
             await call.ReserveMessageAsync(Math.Max(0, 2 * plainBytes - bytes), context.RequestAborted);
         }
+
+        single.Retry = retry; // Only the library's read, which is the last, may wait for the end of the stream.
     }
 
     private async ValueTask<long> MeasureCompressedAsync(HttpContext context, SingleMessageReader reader, long bytes)

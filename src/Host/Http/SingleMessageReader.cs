@@ -13,8 +13,18 @@ internal sealed class SingleMessageReader(PipeReader body, long messageBytes, Ca
 {
     public PipeReader Reader => this;
 
+    public NodeRetry? Retry { get; set; }
+
     /// <summary>Returns when the whole message has arrived.</summary>
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        var read = await ReadMessageAsync(cancellationToken);
+        return Retry is null || read.Buffer.Length < messageBytes
+            ? read
+            : new ReadResult(await Retry.IdentifyAsync(body, read.Buffer, cancellationToken), isCanceled: false, isCompleted: true);
+    }
+
+    private async ValueTask<ReadResult> ReadMessageAsync(CancellationToken cancellationToken)
     {
         var read = EndAfterMessage(await body.ReadAsync(cancellationToken));
         if (read.IsCompleted)

@@ -206,7 +206,7 @@ internal sealed class WebServer : IAsyncDisposable
         }
 
         _app.Use(_streams.InvokeAsync);
-        _app.Use(new MessageWaiting(_process.Memory.Messages).InvokeAsync);
+        _app.Use(new MessageWaiting(_process.Memory.Messages, _process.Time).InvokeAsync);
         _app.Use(GrpcFailures.InvokeAsync);
     }
 
