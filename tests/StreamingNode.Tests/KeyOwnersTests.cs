@@ -11,15 +11,17 @@ namespace MiniMilvus.StreamingNode.Tests;
 /// <summary>S17 and S21: the owner of a log takes a key for new or free only if that is certain.</summary>
 public sealed class KeyOwnersTests
 {
-    [Fact]
-    public async Task Owner_omits_new_keys_only_if_it_has_all_keys_of_the_shard()
+    [Theory]
+    [InlineData(1 << 20, "3")]
+    [InlineData(1, "3 4")]
+    public async Task Next_owner_omits_new_keys_only_if_it_has_the_whole_history_of_the_shard(long tailBytes, string deleted)
     {
-        await using var world = new OwnerWorld();
+        await using var world = new OwnerWorld { Options = new() { TailBufferBytes = tailBytes } };
         var owner = await OpenEmptyAsync(world);
         await InsertAsync(owner, 1, 2);
         await InsertAsync(owner, 2, 2);
         await InsertAsync(await world.OpenAsync(term: 2, withCollection: false), 3, 2);
-        Assert.Equal(["2", "3 4"], await DeletesAsync(world));
+        Assert.Equal(["2", deleted], await DeletesAsync(world));
     }
 
     [Fact]
@@ -29,6 +31,8 @@ public sealed class KeyOwnersTests
         await InsertAsync(await OpenEmptyAsync(world), 1, 1);
         await InsertAsync(await OpenEmptyAsync(world, term: 2), 1, 1);
         Assert.Equal(["1"], await DeletesAsync(world));
+        var announcements = (await world.StoredAsync()).Select(message => message.Body).OfType<CreateCollectionBody>();
+        Assert.Equal([true, false], announcements.Select(create => create.StartsEmpty));
     }
 
     [Fact]

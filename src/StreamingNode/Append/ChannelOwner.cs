@@ -139,6 +139,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
                 checkpoints is null ? null : new RecoveryCheckpointer(channel, recovery, checkpoints, owner._archive, options, time);
             tail.ChargeTo(memory);
             owner.Keys = new KeyOwners(memory.KeyOwners, ticks.Last);
+            owner.Keys.Recover(channel, tail.Last(int.MaxValue).Select(entry => entry.Message), collections, recovery.FlushedCollections);
             owner.Turns = new Turns(ticks.Last, time);
             var segments = new SegmentStage(assignment.Term, options, coordinator, recovery.Shards);
             owner._running = owner.RunAsync(ticks, segments, time, stations);

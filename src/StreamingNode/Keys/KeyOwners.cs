@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
@@ -36,9 +37,37 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
     /// <summary>Begins the table of a shard that has never had rows. Generated keys are always new, so theirs can wait.</summary>
     public void TrackEmpty(VChannel shard, CollectionSchema schema)
     {
-        if (!schema.PrimaryKey.IsAutoId)
+        if (!schema.PrimaryKey.IsAutoId && !IsTracked(shard))
         {
             EndLoad(Track(shard, schema), completeAbove: Timestamp.Zero);
+        }
+    }
+
+    /// <summary>Tracks the shards that were created within the replayed end of the log, and those that are still being created.</summary>
+    /// <param name="collections">As read in this term, so one that is not created yet has no rows from an earlier term.</param>
+    /// <param name="flushed">Collections with files. They need a load, because a repaired log can lack some of those rows.</param>
+    public void Recover(
+        PChannel channel, IEnumerable<LogMessage> replayed, IEnumerable<CollectionRecord> collections, IReadOnlySet<CollectionId> flushed)
+    {
+        foreach (var message in replayed)
+        {
+            if (message.Channel is { } shard && !flushed.Contains(shard.Collection))
+            {
+                if (message.Body is CreateCollectionBody { StartsEmpty: true } create)
+                {
+                    TrackEmpty(shard, create.Schema);
+                }
+
+                Record(shard, [message.Body], lastTick);
+            }
+        }
+
+        foreach (var collection in collections.Where(c => c is { State: DdlState.Creating, Restored: null }))
+        {
+            foreach (var shard in collection.Channels.Where(shard => shard.PChannel == channel))
+            {
+                TrackEmpty(shard, collection.Schema);
+            }
         }
     }
 
@@ -116,7 +145,14 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
     {
         lock (_lock)
         {
-            if (!_shards.TryGetValue(shard, out var keys) || keys.CompleteAbove != Timestamp.Zero)
+            var keys = _shards.GetValueOrDefault(shard);
+            if (bodies is [CreateCollectionBody create])
+            {
+                // A repeated announcement can follow rows, and the next owner must not take it for the shard's beginning.
+                return [create with { StartsEmpty = keys is { Table.Count: 0 } && keys.CompleteAbove == Timestamp.Zero }];
+            }
+
+            if (keys is null || keys.CompleteAbove != Timestamp.Zero)
             {
                 return bodies;
             }

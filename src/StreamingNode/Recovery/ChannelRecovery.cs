@@ -85,6 +85,9 @@ internal sealed class ChannelRecovery(
     /// <summary>The highest segment id in the replayed log, or 0.</summary>
     public long LastSegment => _createdAt.Keys.Select(id => id.Value).DefaultIfEmpty().Max();
 
+    /// <summary>Those with a flushed segment, as <see cref="CloseFlushed"/> has found them.</summary>
+    public HashSet<CollectionId> FlushedCollections { get; } = [];
+
     /// <summary>Closes the segments that were flushed although the log has lost their Flush message, as after a repair (S1).</summary>
     public void CloseFlushed(CatalogSnapshot catalog)
     {
@@ -94,6 +97,10 @@ internal sealed class ChannelRecovery(
                 ? record.State != SegmentState.Growing
                 : _createdAt.TryGetValue(g.Value.Id, out var start) && start < catalog.CheckpointOf(vchannel)?.Position);
             _shards[vchannel] = shard with { Growing = shard.Growing.RemoveRange(flushed.Select(g => g.Key)) };
+            if (catalog.SegmentsOf(vchannel.Collection).Values.Any(segment => segment.State != SegmentState.Growing))
+            {
+                FlushedCollections.Add(vchannel.Collection);
+            }
         }
     }
 
