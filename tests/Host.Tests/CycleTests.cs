@@ -18,12 +18,13 @@ public sealed class CycleTests : IAsyncLifetime
         // Buffers whose limits these few cycles do not reach. MetaHistoryTests and others test the limits.
         "MetaHistory._batches", "TailBuffer._messages", "RecentAppends._known", "RecentAppends._order", "RecentKeys._ring",
         "CollectionRecord.DroppedPartitions", "CollectionRecord.FormerNames", "WriteShares._bytes", "History.Samples",
+        "RecentReplacements._newestFirst", "KeyTable._slots", "KeyTable._owners", "KeyTable._numbers",
 
         // Emptied by the next flush or scan.
         "DeleteBuffer._buffered", "OfLog.Unscanned",
 
         // One id for each dropped partition or segment of a live shard, so that a late write or load cannot bring it back.
-        "ShardState.DroppedPartitions", "ShardSnapshot.Dropped", "LoadedShard._settled",
+        "ShardState.DroppedPartitions", "ShardSnapshot.Dropped", "LoadedShard._settled", "KeyTable._dropped",
     ];
 
     private static readonly HashSet<string> s_reached = ["LoadedShard", "MetaState", "ChannelOwner", "ChannelWorker", "ReadFloors"];

@@ -86,8 +86,8 @@ public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServe
             await DoAsync("partitions/release", home);
         }
 
-        Assert.Contains("row 1 is in partition 'p'", await UpdateAsync("", 1), StringComparison.Ordinal);
-        Assert.Contains("row 1 is in partition 'p'", await UpdateAsync("other", 1), StringComparison.Ordinal);
+        Assert.Contains("key 1 has a row in another partition", await UpdateAsync("", 1), StringComparison.Ordinal);
+        Assert.Contains("key 1 has a row in another partition", await UpdateAsync("other", 1), StringComparison.Ordinal);
         Assert.Null(await UpdateAsync("p", 1));
         Assert.Null(await UpdateAsync("", 2));
         await DoAsync("partitions/load", home);
@@ -112,7 +112,8 @@ public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServe
             {"collectionName": "tenants", "indexParams": [{"fieldName": "v", "metricType": "L2"}], "schema": {"fields": [
                 {"fieldName": "id", "dataType": "Int64", "isPrimary": true}, {"fieldName": "year", "dataType": "Int64", "nullable": true},
                 {"fieldName": "tenant", "dataType": "Int64", "isPartitionKey": true},
-                {"fieldName": "v", "dataType": "FloatVector", "elementTypeParams": {"dim": 2}}]}}
+                {"fieldName": "v", "dataType": "FloatVector", "elementTypeParams": {"dim": 2}}]},
+             "properties": {"minimilvus.partitionkey.mutable": true}}
             """);
         await server.GetAsync(
             "entities/insert", """{"collectionName": "tenants", "data": [{"id": 1, "tenant": 1, "year": 1999, "v": [1, 0]}]}""");

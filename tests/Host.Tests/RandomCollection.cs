@@ -81,6 +81,7 @@ internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> p
                 consistencyLevel = Pick(["Strong", "Bounded", "Session"]),
                 partitionKeyIsolation = _hasPartitionKey && !HasFunction,
             },
+            properties = new Dictionary<string, bool> { ["minimilvus.partitionkey.mutable"] = _hasPartitionKey },
         });
     }
 

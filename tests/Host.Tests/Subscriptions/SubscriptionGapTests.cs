@@ -140,33 +140,22 @@ public sealed class SubscriptionGapTests : IAsyncLifetime
 
     [Fact]
     [Trait("Speed", "Slow")]
-    public async Task Stream_ends_where_a_longer_time_to_live_can_bring_rows_back()
+    public async Task Stream_continues_after_a_longer_time_to_live_because_no_row_comes_back()
     {
         using var open = await _server.FollowAsync("a");
         var start = open.Token;
-        foreach (var seconds in new[] { 3600, 7200, 1 }) // No row is an hour old.
-        {
-            await SetTimeToLiveAsync(seconds);
-        }
-
+        await SetTimeToLiveAsync(1);
         await WriteAndReceiveAsync(open, "a", 1);
         var query = new { collectionName = "a", filter = "id > 0", consistencyLevel = "Strong" };
         await SubscriptionServer.UntilAsync(async () => (await _server.PostAsync("entities/query", query)).GetArrayLength() == 0);
         await SetTimeToLiveAsync(3600);
-        await _server.WriteAsync("insert", "a", 2, [2]);
-        Assert.True((await open.FailureAsync()).TooOld);
+        await WriteAndReceiveAsync(open, "a", 2);
 
         using var late = _server.Subscribe(new() { CollectionName = "a", Token = start });
         await ReceiveAsync(late, 1);
-        Assert.True((await late.FailureAsync()).TooOld);
+        await ReceiveAsync(late, 2);
         using var again = _server.Subscribe(new() { CollectionName = "a", Snapshot = true });
-        Assert.Equal(["schema", "insert 1=1", "insert 2=2"], Lines(await again.UntilAsync(0)));
-        await WriteAndReceiveAsync(again, "a", 3);
-
-        await SetTimeToLiveAsync(1);
-        await _server.Milvus.AlterCollectionAsync(new() { CollectionName = "a", DeleteKeys = { "collection.ttl.seconds" } });
-        await _server.WriteAsync("insert", "a", 4, [4]);
-        Assert.True((await again.FailureAsync()).TooOld);
+        Assert.Equal(["schema", "insert 2=2"], Lines(await again.UntilAsync(0)));
 
         Task SetTimeToLiveAsync(int seconds) => _server.PostAsync("collections/alter_properties",
             new { collectionName = "a", properties = new Dictionary<string, int> { ["collection.ttl.seconds"] = seconds } });

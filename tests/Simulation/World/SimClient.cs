@@ -299,7 +299,12 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
 
     private bool IsStrong(ConsistencyLevel level) => level is ConsistencyLevel.Strong or ConsistencyLevel.Session && Guarantee(level) == 0;
 
-    private ulong Guarantee(ConsistencyLevel level) => level == ConsistencyLevel.Session ? _lastWrite : 0;
+    private ulong Guarantee(ConsistencyLevel level) => level switch
+    {
+        ConsistencyLevel.Session => _lastWrite,
+        ConsistencyLevel.Bounded => 2, // Without this mark, the request counts as naming no level.
+        _ => 0,
+    };
 
     private async Task<Reply<T>> ReadAsync<T>(
         SimCluster cluster, CollectionModel model, string rpc, Func<MilvusGrpcService, ServerCallContext, Task<T>> call,
