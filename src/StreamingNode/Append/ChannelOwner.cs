@@ -28,6 +28,9 @@ namespace MiniMilvus.StreamingNode.Append;
 /// </summary>
 internal sealed class ChannelOwner : IAsyncDisposable
 {
+    /// <summary>A new tick wakes every reader of the log, so Strong reads share one for this long (decision 25).</summary>
+    private static readonly TimeSpan s_tickAgeMax = TimeSpan.FromMilliseconds(100);
+
     private readonly ChannelAssignment _assignment;
     private readonly StreamingNodeOptions _options;
     private readonly ILogWriter _writer;
@@ -38,6 +41,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
     private readonly Channel<SequencerRequest> _requests;
     private readonly Channel<UnackedItem> _unacked;
     private readonly CancellationTokenSource _stop = new();
+    private TimeTickStage _ticks = null!;
     private Task _running = Task.CompletedTask;
 
     private ChannelOwner(ChannelAssignment assignment, StreamingNodeOptions options, ILogWriter writer, TailBuffer tail,
@@ -140,9 +144,10 @@ internal sealed class ChannelOwner : IAsyncDisposable
             tail.ChargeTo(memory);
             owner.Keys = new KeyOwners(memory.KeyOwners, ticks.Last);
             owner.Keys.Recover(channel, tail.Last(int.MaxValue).Select(entry => entry.Message), collections, recovery.FlushedCollections);
+            owner._ticks = ticks;
             owner.Turns = new Turns(ticks.Last, time);
             var segments = new SegmentStage(assignment.Term, options, coordinator, recovery.Shards);
-            owner._running = owner.RunAsync(ticks, segments, time, stations);
+            owner._running = owner.RunAsync(segments, time, stations);
             return owner;
         }
         catch
@@ -211,9 +216,18 @@ internal sealed class ChannelOwner : IAsyncDisposable
     /// <summary>Publishes a tick of at least the given timestamp, once all earlier appends are durable.</summary>
     public ValueTask<Timestamp> SignalAsync(Timestamp atLeast, CancellationToken ct) => RequestTickAsync(atLeast, waitsForLog: true, ct);
 
-    /// <summary>Like <see cref="SignalAsync"/>, but returns the last published tick instead of waiting for pending appends.</summary>
-    public ValueTask<Timestamp> GetConfirmedTickAsync(Timestamp wanted, CancellationToken ct) =>
-        RequestTickAsync(wanted, waitsForLog: false, ct);
+    /// <summary>Like <see cref="SignalAsync"/>, but returns the last published tick if that is recent or appends are pending.</summary>
+    /// <param name="wanted">If zero, no tick counts as recent.</param>
+    public async ValueTask<Timestamp> GetConfirmedTickAsync(Timestamp wanted, CancellationToken ct)
+    {
+        if (wanted == Timestamp.Zero || Tail.Tick < wanted.Minus(s_tickAgeMax))
+        {
+            return await RequestTickAsync(wanted, waitsForLog: false, ct);
+        }
+
+        await _ticks.RequireTermAsync(ct);
+        return Tail.Tick;
+    }
 
     /// <summary>Saves the receipts of all durable appends, so that the log can be truncated (S14).</summary>
     public async Task SaveReceiptsAsync(CancellationToken ct)
@@ -316,11 +330,11 @@ internal sealed class ChannelOwner : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync(TimeTickStage ticks, SegmentStage segments, TimeProvider time, IStationSink stations)
+    private async Task RunAsync(SegmentStage segments, TimeProvider time, IStationSink stations)
     {
         using var keyMemory = Keys;
         var channel = _assignment.Channel;
-        var sequencer = new Sequencer(channel, _assignment.Term, _writer, ticks, segments, _requests, _unacked.Writer, Tail,
+        var sequencer = new Sequencer(channel, _assignment.Term, _writer, _ticks, segments, _requests, _unacked.Writer, Tail,
             _options, _throttle, _recent, _receipts, Keys, Turns, Checkpointer, time, stations);
         var tracker = new AckTracker(channel, _assignment.Term, _writer, _unacked.Reader, Tail, Backlog, stations);
         var loops =

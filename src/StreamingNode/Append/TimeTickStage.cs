@@ -25,6 +25,19 @@ internal sealed class TimeTickStage(PChannel channel, Term term, ITimestampOracl
         return new TickGrant(this, range);
     }
 
+    /// <summary>Throws unless the term is still current (T7). Thread-safe.</summary>
+    public async ValueTask RequireTermAsync(CancellationToken ct)
+    {
+        try
+        {
+            await oracle.AllocateTicksAsync(channel, term, count: 1, ct);
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull)
+        {
+            // A coordinator that cannot store its timestamp limit has still confirmed the term (Q8).
+        }
+    }
+
     /// <summary>The ticks granted for one group.</summary>
     public sealed class TickGrant(TimeTickStage stage, TimestampRange range)
     {
