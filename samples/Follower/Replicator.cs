@@ -9,8 +9,7 @@ namespace MiniMilvus.Follower;
 internal sealed class Replicator(MilvusCollection source, string from, MilvusClient target, string to, TextWriter log)
 {
     private const int NoCollection = 100, NotLoaded = 101, NoPartition = 200, Invalid = 1100; // Milvus's error codes
-    private const string Ttl = "collection.ttl.seconds";
-
+    private const string Ttl = "collection.ttl.seconds", MutableKey = "minimilvus.partitionkey.mutable";
     private readonly MilvusCollection _copy = target.GetCollection(source.Name);
     private readonly string _subscription = "follower_" + string.Concat(to.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_'));
     private bool _isCopying;
@@ -94,6 +93,7 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
             : FieldSchema.Create<long>(key.Name, isPrimaryKey: true);
         await _copy.DropAsync(ct);
         await target.CreateCollectionAsync(_copy.Name, schema, cancellationToken: ct);
+        await _copy.AlterAsync(new Dictionary<string, string> { [MutableKey] = "true" }, ct); // The source decides who owns a key.
         foreach (var index in await source.DescribeIndexAsync(cancellationToken: ct))
         {
             var nested = JsonSerializer.Deserialize<Dictionary<string, JsonElement>>(index.Params.GetValueOrDefault("params", "{}"))!;

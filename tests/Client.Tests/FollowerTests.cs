@@ -102,9 +102,10 @@ public sealed class FollowerTests(RealServer source, FollowerTests.SecondServer 
         await collection.CreateIndexAsync("words", IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25);
         await collection.LoadAsync();
         await collection.WaitForCollectionLoadAsync(timeout: TimeSpan.FromMinutes(2));
-        var first = await collection.InsertAsync(Note("red fox"));
+        await collection.AlterAsync(new Dictionary<string, string> { ["minimilvus.partitionkey.mutable"] = "true" });
+        var first = await collection.InsertAsync(Note("red fox", tenant: 5));
         await FollowAsync(collection, new FollowerFaults(await NowAsync(collection)));
-        var replaced = await collection.UpsertAsync([FieldData.Create("id", first.Ids.LongIds!), .. Note("grey wolf")]);
+        var replaced = await collection.UpsertAsync([FieldData.Create("id", first.Ids.LongIds!), .. Note("grey wolf", tenant: 6)]);
         await FollowAsync(collection, new FollowerFaults(await NowAsync(collection)));
 
         var copy = _target.Client.GetCollection(collection.Name);
@@ -117,9 +118,9 @@ public sealed class FollowerTests(RealServer source, FollowerTests.SecondServer 
         Assert.Contains("\"M\":7", index["params"], StringComparison.Ordinal);
         Assert.DoesNotContain("Starting again", _log.ToString(), StringComparison.Ordinal);
 
-        static FieldData[] Note(string text) =>
+        static FieldData[] Note(string text, long tenant) =>
         [
-            Rows(1)[1], FieldData.CreateVarChar("text", [text]), FieldData.Create<long>("tenant", [5]),
+            Rows(1)[1], FieldData.CreateVarChar("text", [text]), FieldData.Create<long>("tenant", [tenant]),
             FieldData.Create<int>("pages", [3], isDynamic: true),
         ];
     }
