@@ -53,6 +53,20 @@ public sealed class ConfirmedTickTests
         await Assert.ThrowsAsync<MiniMilvusException>(() => pending);
     }
 
+    [Fact]
+    public async Task Recent_tick_is_shared_but_only_within_the_term()
+    {
+        await using var world = new OwnerWorld();
+        var owner = await world.OpenAsync();
+        var acked = await owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(0, 1)], default);
+        var wanted = new Timestamp(acked.Tick.Value + 1);
+
+        Assert.Equal(acked.Tick, await owner.GetConfirmedTickAsync(wanted, default));
+        world.Coordinator.Newest = new Term(2);
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => owner.GetConfirmedTickAsync(wanted, default).AsTask());
+        Assert.Equal(ErrorKind.Fenced, error.Kind);
+    }
+
     private static Task<Timestamp> ConfirmedAsync(ChannelOwner owner) =>
         owner.GetConfirmedTickAsync(Timestamp.Zero, default).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
 }

@@ -4,7 +4,7 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.Core.Query;
 
 /// <summary>
-/// The shards that a read stops short of its timestamp, because their logs have unacknowledged writes (Q1, decision 25).
+/// The shards that a read stops short of its timestamp, because their logs have no later acknowledged write (Q1, decision 25).
 /// </summary>
 /// <param name="Confirmed">The confirmed tick of each such shard, which is below the read's timestamp.</param>
 public sealed record ReadCut(ImmutableDictionary<VChannel, Timestamp> Confirmed)

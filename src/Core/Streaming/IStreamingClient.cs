@@ -23,7 +23,7 @@ public interface IStreamingClient
 
     /// <summary>
     /// A signal that does not wait for the log (decision 25). Returns a published tick that covers every write acknowledged or read before
-    /// the call. It is below <paramref name="wanted"/> only if writes are pending.
+    /// the call. It is below <paramref name="wanted"/> only if it is recent or writes are pending.
     /// </summary>
     ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp wanted, CancellationToken ct) =>
         SignalAsync(channel, wanted, ct);

@@ -37,11 +37,11 @@ public sealed class ChannelAppender(
     }
 
     public async ValueTask<AppendOutcome> WriteAsync(
-        VChannel channel, ImmutableArray<MessageBody> messages, AppendCondition? condition, AppendKey? key, CancellationToken ct)
+        VChannel shard, ImmutableArray<MessageBody> messages, AppendCondition? condition, AppendKey? key, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(options.AppendTimeout, time);
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        var since = _lastTicks.GetValueOrDefault(channel.PChannel);
+        var since = _lastTicks.GetValueOrDefault(shard.PChannel);
         var attempt = new AppendAttempt(new AppendId(client, Interlocked.Increment(ref _number)))
         {
             Trace = Activity.Current is { Recorded: true } call ? call.Context : default,
@@ -56,19 +56,19 @@ public sealed class ChannelAppender(
             for (var refusals = 0; ;)
             {
                 isSent = false;
-                var (assignment, handler) = await resolver.ResolveAsync(channel.PChannel, bounded.Token);
+                var (assignment, handler) = await resolver.ResolveAsync(shard.PChannel, bounded.Token);
                 isSent = true;
                 var sent = stations.IsEnabled ? time.GetTimestamp() : 0;
                 try
                 {
-                    var outcome = await handler.AppendAsync(channel.PChannel, assignment.Term, channel, messages, attempt, bounded.Token);
+                    var outcome = await handler.AppendAsync(shard.PChannel, assignment.Term, shard, messages, attempt, bounded.Token);
                     if (outcome is Written { Tick.Value: > 0 } written)
                     {
-                        RememberTick(channel.PChannel, written.Tick);
+                        RememberTick(shard.PChannel, written.Tick);
                         if (stations.IsEnabled)
                         {
                             stations.Emit(new StationEvent(
-                                Station.ChannelAppender, channel.Name, written.Tick, written.Position, messages.Length) { At = sent });
+                                Station.ChannelAppender, shard.Name, written.Tick, written.Position, messages.Length) { At = sent });
                         }
                     }
 
@@ -82,14 +82,14 @@ public sealed class ChannelAppender(
                     {
                         // A node holds an append while it opens the log, and a timeout during that wait would leave the outcome unknown.
                         // A signal waits in the same way but writes nothing.
-                        await SignalAsync(channel.PChannel, Timestamp.Zero, bounded.Token);
+                        await SignalAsync(shard.PChannel, Timestamp.Zero, bounded.Token);
                     }
                 }
                 catch (MiniMilvusException e) when (e is { Kind: ErrorKind.OutcomeUnknown, Reason: not ErrorReason.CannotDeduplicate }
                     || (doubt is not null && e.Kind == ErrorKind.Unavailable))
                 {
                     (doubt, attempt) = (doubt ?? e, attempt with { RepeatedSince = since });
-                    Log.AppendInDoubt(_logger, channel, e.Message);
+                    Log.AppendInDoubt(_logger, shard, e.Message);
                     await Task.Delay(options.SignalRetryDelay, time, bounded.Token);
                 }
             }
@@ -97,13 +97,13 @@ public sealed class ChannelAppender(
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
             throw isSent || doubt is not null
-                ? MiniMilvusException.OutcomeUnknown($"append to {channel}: no reply within {options.AppendTimeout}{Because(doubt)}", e)
+                ? MiniMilvusException.OutcomeUnknown($"append to {shard}: no reply within {options.AppendTimeout}{Because(doubt)}", e)
                 : MiniMilvusException.Unavailable(
-                    $"append to {channel}: found no owner within {options.AppendTimeout}; nothing was written", e);
+                    $"append to {shard}: found no owner within {options.AppendTimeout}; nothing was written", e);
         }
         catch (MiniMilvusException e) when (doubt is not null && e.Kind is ErrorKind.Unavailable or ErrorKind.Fenced)
         {
-            throw MiniMilvusException.OutcomeUnknown($"append to {channel}: {e.Message}{Because(doubt)}", e);
+            throw MiniMilvusException.OutcomeUnknown($"append to {shard}: {e.Message}{Because(doubt)}", e);
         }
     }
 
