@@ -74,11 +74,12 @@ public sealed class ColdReadTests
         await using var world = await FilledAsync();
         await using var lazy = await LazyNode.StartAsync(world, LazyNode.AlwaysCold);
         var (after, pages, seen) = ((SearchPlace?)null, 0, new HashSet<RowId>());
+        ImmutableArray<FieldId> partition = [RowId.PartitionField];
         do
         {
             var options = new SearchOptions { IsPage = true, After = after, User = $"{pages}" }; // A new user finds no cached hits.
             Task<SearchResult> AskAsync(QueryNodeRole node) => world.SearchAsync(50, World.VectorOf(1), 20, filter,
-                r => (metric == MetricType.L2 ? r : Sparse(r, metric)) with { Options = options, OutputFields = [RowId.PartitionField] }, node);
+                r => (metric == MetricType.L2 ? r : Sparse(r, metric)) with { Options = options, OutputFields = partition }, node);
             var page = await AskAsync(world.Node);
             AssertSame(page, await AskAsync(lazy.Node));
             Assert.All(Enumerable.Range(0, page.Scores.Length), i => Assert.True(seen.Add(page.IdAt(i)), "repeated key"));
