@@ -79,6 +79,8 @@ internal sealed class ImportedKeys(ImportRecord import, StoredKeys flushed, Memo
             { State: DdlState.Importing } => $"primary key {key} ('{field}') is also in the files of another running import",
             var home when home.Id.Whole != import.Part.Whole => $"primary key {key} ('{field}') has a row in another partition; "
                 + "name the partition to import into",
+            _ when flushed.Collection.Schema.PartitionKey is not null => $"primary key {key} ('{field}') already has a row, which may be "
+                + "another tenant's; an import replaces no rows, so choose another key, or insert the new rows",
             var home => $"primary key {key} ('{field}') already has a row in partition '{home.Name}'; "
                 + "an import replaces no rows, so delete them first, or insert the new ones",
         };
