@@ -60,17 +60,27 @@ internal sealed class BackupRestore(SimWorld world, SimClient client, SimOperato
             .OrderBy(c => c.Content.TimeToLive == 0))
         {
             var found = await reader.ReadAsync(source.Manifest.Collection.Name);
-            var expired = expected.TimeToLive == 0 || RevivesExpired
-                ? Timestamp.Zero
-                : _began[source].Minus(TimeSpan.FromSeconds(expected.TimeToLive));
+            var rows = expected.TimeToLive == 0
+                ? expected.Rows
+                : await UnexpiredAsync(source, TimeSpan.FromSeconds(expected.TimeToLive), found, await reader.NowAsync());
             var difference = found.Difference(expected.Partitions, expected.TimeToLive)
-                ?? CollectionContent.Difference(await StoredBackup.RowsAfterAsync(source, expired, world.Violations), found.Rows)
+                ?? CollectionContent.Difference(rows, found.Rows)
                 ?? (found.Aliases.SetEquals(expected.Aliases) ? null : $"has the aliases [{string.Join(' ', found.Aliases)}]");
             if (difference is not null)
             {
                 world.Violations.Add(BackupClient.Rule, $"the restore of {source.Manifest.Collection.Name}: {difference}");
             }
         }
+    }
+
+    /// <summary>A row that has expired between its restore and the read counts only if the read has found it.</summary>
+    private async Task<List<StoredRow>> UnexpiredAsync(BackupReader source, TimeSpan life, CollectionContent found, Timestamp now)
+    {
+        var began = _began[source];
+        var restored = await StoredBackup.RowsAfterAsync(source, RevivesExpired ? Timestamp.Zero : began.Minus(life), world.Violations);
+        var expired = RevivesExpired && began > now.Minus(life) ? Timestamp.Zero : now.Minus(life);
+        var alive = await StoredBackup.RowsAfterAsync(source, expired, world.Violations);
+        return restored.FindAll(row => alive.Contains(row) || found.Rows.Contains(row));
     }
 
     private void Require(bool holds, string violation)
