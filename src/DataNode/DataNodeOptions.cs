@@ -30,6 +30,9 @@ public sealed record DataNodeOptions
     /// <summary>A seal is requested for a growing segment of this age.</summary>
     public TimeSpan SealAgeMax { get; init; } = TimeSpan.FromHours(1);
 
+    /// <summary>The age at which the log begins a new segment.</summary>
+    internal TimeSpan LogSegmentAgeMax { get; init; } = TimeSpan.MaxValue;
+
     /// <summary>A seal is requested after this long without a new row (Milvus: maxIdleTime). Zero disables this.</summary>
     public TimeSpan SealIdle { get; init; } = TimeSpan.FromMinutes(10);
 

@@ -58,13 +58,13 @@ public sealed class CatalogFindingTests
             Entry(CatalogKeys.Subscription(books.Id, subscription.Name), CatalogCodec.Encode(subscription)),
             Inherited(snapshot.Contents.Id, source: 7), Inherited(books.Id, source: 3));
 
-        Assert.Empty(ErasureFindings.Of(Catalog(Collection()), now));
+        Assert.Empty(ErasureFindings.Of(Catalog(Collection()), [], TimeSpan.Zero, now));
         Assert.Equal(
             [
                 "erasure in dropped collection 3: fork 'books'",
                 $"erasure in 'books': its retention period of 600 s, snapshot 'monday', subscribers of log {Log}",
             ],
-            ErasureFindings.Of(catalog, now).Select(f => $"{f.What}: {f.Found.Split(" kept by ")[1]}"));
+            ErasureFindings.Of(catalog, [], TimeSpan.Zero, now).Select(f => $"{f.What}: {f.Found.Split(" kept by ")[1]}"));
 
         static MetaEntry Inherited(CollectionId owner, int source) => Entry(
             CatalogKeys.Segment(owner, new SegmentId(1)), CatalogCodec.Encode(CatalogCodec.Segment(Growing(1, 0, 0)) with
@@ -72,6 +72,20 @@ public sealed class CatalogFindingTests
                 Collection = owner, State = SegmentState.Flushed, ManifestPath = $"segments/{source}/1/1/manifest-2.json",
                 Inherited = new Inheritance(Shard, 1, Timestamp.Max),
             }));
+    }
+
+    [Theory]
+    [InlineData(24, "log p", HealthLevel.Ok, "may still be in log p")]
+    [InlineData(26, "log p", HealthLevel.Warning, "may still be in log p")]
+    [InlineData(26, null, HealthLevel.Ok, "are no longer on disk")]
+    public void Erasure_that_is_overdue_is_a_warning(int minutes, string? place, HealthLevel level, string found)
+    {
+        var erasure = new ErasedRows(new CollectionId(7), Timestamp.FromUnixMilliseconds(1), place is null ? [] : [place]);
+        var now = DateTimeOffset.UnixEpoch.AddMinutes(minutes);
+
+        var finding = Assert.Single(ErasureFindings.Of(Catalog(Collection()), [erasure], TimeSpan.FromMinutes(10), now));
+
+        Assert.Equal((level, $"the rows erased at 1970-01-01 00:00:00Z {found}"), (finding.Level, finding.Found));
     }
 
     [Fact]

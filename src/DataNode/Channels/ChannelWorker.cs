@@ -27,6 +27,7 @@ internal sealed class ChannelWorker
     private readonly SealPolicy _sealPolicy;
     private readonly ShardSet _shards;
     private readonly JobSet _jobs;
+    private LastErasure _erasure = null!;
     private ReadProgress _progress;
     private Timestamp _consumedTick;
     private long? _sweepAt;
@@ -122,6 +123,7 @@ internal sealed class ChannelWorker
         await _context.Retry.RunAsync("reading the catalog", token => _context.Catalog.RefreshAsync(token), ct);
         var from = _shards.Open();
         _progress = new ReadProgress(new ResumePoint(from, default));
+        _erasure = new LastErasure(_lease.Channel, from);
         var checkpointer = new Checkpointer(_context, _lease, _shards, _jobs, ct);
         var scheduler = new ShardScheduler(_context, _lease, _shards, _jobs, checkpointer, ct);
         var consumer = new MessageConsumer(_context, _shards, scheduler);
@@ -216,6 +218,7 @@ internal sealed class ChannelWorker
         if (next.Message is { } message)
         {
             var now = _clock.AdvanceTo(_consumedTick = message.CommitTick);
+            _erasure.Observe(message);
             consumer.Consume(message, _progress.Point, now);
             message.Buffer?.Release();
             ScheduleSweep(_context.Options.CheckpointInterval, timer);
@@ -230,6 +233,7 @@ internal sealed class ChannelWorker
     private void Sweep(MessageConsumer consumer, ShardScheduler scheduler, long now, ITimer timer)
     {
         _sweepAt = null;
+        _sealPolicy.ErasedAt = _erasure.In(_context.Catalog.Current);
         TimeSpan? next = null;
         foreach (var shard in _shards.All.ToArray())
         {

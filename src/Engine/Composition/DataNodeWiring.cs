@@ -39,6 +39,7 @@ internal static class DataNodeWiring
                 WritesColdIndexes = process.Plan.HasBucket,
                 Compaction = options.DataCoord,
                 Retention = options.Common,
+                LogSegmentAgeMax = options.Woodpecker.SegmentAgeMax,
             })
         {
             FindServed = FindServedAsync,

@@ -5,18 +5,44 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Maintenance.Doctor;
 
-/// <summary>Lists what keeps a collection's deleted rows in files after a compaction or a drop.</summary>
+/// <summary>Says whether a collection's erased rows are still on disk, and what keeps deleted rows there.</summary>
 internal static class ErasureFindings
 {
-    public static IEnumerable<HealthFinding> Of(CatalogSnapshot catalog, DateTimeOffset now) =>
-        from hold in Holds(catalog, now).Distinct()
-        group hold.Holder by hold.Collection into holders
-        orderby holders.Key
-        let name = catalog.FindCollection(holders.Key) is { } collection ? $"'{collection.Name}'" : $"dropped collection {holders.Key}"
-        select HealthFinding.Ok(
-            $"erasure in {name}", $"deleted rows may be kept by {string.Join(", ", holders.Order(StringComparer.Ordinal))}");
+    /// <summary>The time for flushes and deletions, beyond the two rollovers of the log that an erasure can take.</summary>
+    private static readonly TimeSpan s_margin = TimeSpan.FromMinutes(5);
 
-    private static IEnumerable<(CollectionId Collection, string Holder)> Holds(CatalogSnapshot catalog, DateTimeOffset now)
+    public static IEnumerable<HealthFinding> Of(
+        CatalogSnapshot catalog, IEnumerable<ErasedRows> erasures, TimeSpan logSegmentAgeMax, DateTimeOffset now)
+    {
+        var (copies, delays) = (ByCollection(Copies(catalog)), ByCollection(Delays(catalog, now)));
+        var erased = erasures.ToDictionary(erasure => erasure.Collection);
+        foreach (var id in copies.Concat(delays).Select(holders => holders.Key).Union(erased.Keys).Order())
+        {
+            var what = catalog.FindCollection(id) is { } collection
+                ? $"erasure in '{collection.Name}'"
+                : $"erasure in dropped collection {id}";
+            var holders = string.Join(", ", copies[id].Concat(delays[id]).Order(StringComparer.Ordinal));
+            if (!erased.TryGetValue(id, out var erasure))
+            {
+                yield return HealthFinding.Ok(what, $"deleted rows may be kept by {holders}");
+                continue;
+            }
+
+            var at = DateTimeOffset.FromUnixTimeMilliseconds(erasure.At.UnixMilliseconds);
+            var places = erasure.Places.Concat(copies[id]).ToList();
+            var causes = delays[id].Any() ? $"; they may be kept by {string.Join(", ", delays[id])}" : "";
+            var found = $"the rows erased at {at:u} may still be in {string.Join(", ", places)}{causes}";
+            var isOverdue = holders.Length == 0 && (now - at - s_margin) / 2 > logSegmentAgeMax;
+            yield return places.Count == 0 ? HealthFinding.Ok(what, $"the rows erased at {at:u} are no longer on disk")
+                : isOverdue ? HealthFinding.Warning(what, found, "them to be gone by now", "run the server, and fix other findings")
+                : HealthFinding.Ok(what, found);
+        }
+    }
+
+    private static ILookup<CollectionId, string> ByCollection(IEnumerable<(CollectionId Collection, string Holder)> holds) =>
+        holds.Distinct().ToLookup(hold => hold.Collection, hold => hold.Holder);
+
+    private static IEnumerable<(CollectionId, string)> Copies(CatalogSnapshot catalog)
     {
         var copies = catalog.Snapshots.Values.Select(s => (s.Contents.Id, $"snapshot '{s.Name}'"))
             .Concat(catalog.Collections.Values.Select(c => (c.Id, $"fork '{c.Name}'")));
@@ -27,7 +53,10 @@ internal static class ErasureFindings
                 yield return (ObjectPaths.ParseSegment(segment.ManifestPath)?.Collection ?? id, holder);
             }
         }
+    }
 
+    private static IEnumerable<(CollectionId, string)> Delays(CatalogSnapshot catalog, DateTimeOffset now)
+    {
         foreach (var collection in catalog.Collections.Values)
         {
             if (RetentionPeriod.Of(collection, TimeSpan.Zero) is { Ticks: > 0 } period)

@@ -152,11 +152,13 @@ internal sealed class HealthCheck(HostOptions options, IProcessConnections conne
         _findings.AddRange(LogStoreFindings.Of(stores, logs, _plan.HasLogStores ? options.Woodpecker.Replicas : 0));
         LookAtAssignments(catalog, logs);
         _findings.AddRange(SubscriberFindings.Of(catalog, logs, time.GetUtcNow()));
-        _findings.AddRange(ErasureFindings.Of(catalog, time.GetUtcNow()));
         foreach (var log in logs)
         {
             LookAtLog(log, catalog, known);
         }
+
+        var erasures = await ErasedRows.FindAsync(deployment, catalog, logs, ct);
+        _findings.AddRange(ErasureFindings.Of(catalog, erasures, options.Woodpecker.SegmentAgeMax, time.GetUtcNow()));
     }
 
     /// <returns>Null, after adding a finding, if the metadata is unreadable or is not the current metadata of this data.</returns>

@@ -22,4 +22,48 @@ public sealed class ErasureTests
         await site.UntilErasedAsync("secret-key", "objects");
         Assert.NotEmpty(site.FilesWith("kept-key", "objects"));
     }
+
+    [Theory]
+    [InlineData("collections/compact")]
+    [InlineData("collections/drop")]
+    public async Task Erasure_ends_while_another_collection_writes_to_the_log(string route)
+    {
+        await using var site = new Site();
+        await site.StartAsync();
+        await site.CreateAsync("busy");
+        await site.CreateAsync("secret");
+        await site.InsertAsync("busy", 1);
+        await site.InsertAsync("secret", 1, 2);
+        await site.PostAsync("entities/delete", new { collectionName = "secret", filter = "id == 1" });
+
+        await site.PostAsync(route, new { collectionName = "secret" });
+
+        var key = 1;
+        await site.UntilAsync("[]", async () =>
+        {
+            await site.InsertAsync("busy", ++key);
+            return $"[{string.Join(' ', site.FilesWith("secret-row-1"))}]";
+        });
+        Assert.Equal(string.Join(' ', Enumerable.Range(1, key)), await site.KeysAsync("busy"));
+        if (route == "collections/compact")
+        {
+            await site.UntilAsync("are no longer on disk", async () => (await site.RunAsync("doctor")).Output);
+        }
+    }
+
+    [Fact]
+    public async Task Doctor_names_the_places_that_hold_erased_rows()
+    {
+        await using var site = new Site { IsHurried = false };
+        await site.StartAsync();
+        await site.CreateAsync("secret");
+        await site.InsertAsync("secret", 1, 2);
+        await site.PostAsync("entities/delete", new { collectionName = "secret", filter = "id == 1" });
+
+        await site.PostAsync("collections/compact", new { collectionName = "secret" });
+
+        await site.UntilAsync("may still be in replaced segments that await their deletion, log by-dev-rootcoord-dml_0",
+            async () => (await site.RunAsync("doctor")).Output);
+        Assert.NotEmpty(site.FilesWith("secret-row-1", "logs"));
+    }
 }

@@ -51,9 +51,14 @@ internal sealed class Site(FakeS3? bucket = null) : IAsyncDisposable
     /// <summary>Runs a command, and checks its exit code and a part of its output.</summary>
     public async Task ExpectAsync(int code, string text, params string[] command)
     {
-        var port = _server?.HttpAddress.Split(':')[^1] ?? "0";
-        var run = await Verbs.RunAsync([.. command, "--data", Data, "--grpc-port", "0", "--http-port", port, .. Settings]);
+        var run = await RunAsync(command);
         Assert.True(run.Code == code && run.Output.Contains(text, StringComparison.Ordinal), $"exit code {run.Code}: {run.Output}");
+    }
+
+    public Task<(int Code, string Output)> RunAsync(params string[] command)
+    {
+        var port = _server?.HttpAddress.Split(':')[^1] ?? "0";
+        return Verbs.RunAsync([.. command, "--data", Data, "--grpc-port", "0", "--http-port", port, .. Settings]);
     }
 
     public async Task<string> PageAsync(string path)
