@@ -1,6 +1,6 @@
 # docker compose up                     the whole database in one container, on port 19530
 # docker compose --profile cluster up   also a separate cluster, on ports 19531 and 19532 (docs/operating/cluster.md)
-# Neither requires a login, so all ports are published on loopback only.
+# Neither requires a login by default, so all ports are published on loopback only.
 version: "3.7"
 
 x-build: &build
@@ -20,7 +20,7 @@ x-check: &check
   start_period: 2m
 
 x-login: &login
-  MINIMILVUS__Common__Security__AuthorizationEnabled: "false"
+  MINIMILVUS__Common__Security__DefaultAccess: Everybody
 
 x-settings: &settings
   <<: *login

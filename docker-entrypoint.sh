@@ -12,11 +12,8 @@ if [ "$1" = milvus ]; then
   if [ -z "$(ls -A "$data" 2> /dev/null)" ]; then
     if [ -n "$(ls -A "$place" 2> /dev/null)" ] || grep -qs " $place " "${MINIMILVUS_MOUNTS:-/proc/self/mounts}"; then data="$place"; fi
   fi
-  # Testcontainers starts Milvus this way and expects no login. A variable would override a settings file, so it is set only without one.
-  if [ ! -e appsettings.json ] && ! printf '%s\n' "$@" | grep -q '^--config' &&
-    ! env | grep -qi '^MINIMILVUS__Common__Security__AuthorizationEnabled='; then
-    export MINIMILVUS__Common__Security__AuthorizationEnabled=false
-  fi
+  # Testcontainers starts Milvus this way and expects no login. This is only a default: a setting, a root password or the data overrules it.
+  export MINIMILVUS__Common__Security__DefaultAccess="${MINIMILVUS__Common__Security__DefaultAccess:-Everybody}"
 fi
 
 take() { [ -z "$2" ] || export "MINIMILVUS__$1=$2"; }

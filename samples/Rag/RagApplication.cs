@@ -27,7 +27,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         PrivateFolder.ProtectStore(options.DataFolder, warning => screen.Info($"Warning  {warning}"));
         if (!options.AllowOtherAccounts)
         {
-            await OwnerOnlyPorts.RequireSupportAsync("Pass --allow-other-accounts to run without this check.", ct);
+            await PeerAccount.RequireSupportAsync("Pass --allow-other-accounts to run without this check.", ct);
         }
         if (options.IsEvaluation)
         {

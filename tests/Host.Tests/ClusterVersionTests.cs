@@ -25,6 +25,17 @@ public sealed class ClusterVersionTests : IDisposable
         Assert.Equal(new("here", IsPlaced: true, Version: 9), await DeploymentMark.FindAsync(_meta, default));
     }
 
+    [Theory, InlineData(8, true), InlineData(9, false)]
+    public async Task Users_of_an_earlier_release_count_as_a_login(int stored, bool needsChoice)
+    {
+        await _meta.TransactAsync([], [new MetaOperation.Put(Storage.Catalog.CatalogKeys.Access, "{}"u8.ToArray())], default);
+        await RaiseAsync(stored);
+
+        var error = await Record.ExceptionAsync(() => Engine.Security.LoginChoice.RequireAsync(_meta, new(), default));
+
+        Assert.Equal(needsChoice, error is MiniMilvusException);
+    }
+
     [Fact]
     public async Task Release_that_is_older_than_the_cluster_rejects_the_metadata()
     {

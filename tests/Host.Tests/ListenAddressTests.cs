@@ -40,4 +40,14 @@ public sealed class ListenAddressTests : IDisposable
 
         Assert.Equal(IPAddress.Parse(listen), ListenAddress.Of(settings.Options));
     }
+
+    [Fact]
+    public void Default_of_the_image_allows_any_address_unless_root_has_a_password()
+    {
+        var open = new HostOptions { Listen = "0.0.0.0", Security = new() { DefaultAccess = Security.DefaultAccess.Everybody } };
+
+        Assert.Equal(IPAddress.Any, ListenAddress.Of(open));
+        Assert.Throws<MiniMilvusException>(
+            () => ListenAddress.Of(open with { Security = open.Security with { DefaultRootPassword = "a long password" } }));
+    }
 }

@@ -42,7 +42,7 @@ public sealed class RootPasswordTests : IAsyncDisposable
         Assert.Equal(["Milvus"], await OpeningAsync("root", "Milvus", ""));
 
         await Assert.ThrowsAsync<MiniMilvusException>(() => StartAsync(new() { AuthorizationEnabled = true }));
-        await StartAsync(new());
+        await StartAsync(new() { AuthorizationEnabled = false });
         await PostAsync("", "users/update_password", new { userName = "root", password = "Milvus", newPassword = Chosen });
         await StartAsync(new() { AuthorizationEnabled = true });
         Assert.Equal([Chosen], await OpeningAsync("root", Chosen));

@@ -40,7 +40,7 @@ internal sealed class ServerProcess : IAsyncDisposable
             DotnetProgram(),
             [
                 Path.Combine(AppContext.BaseDirectory, "minimilvus.dll"), "run", "--exit-on-stdin-close",
-                "--data", dataFolder, "--log-level", "Warning", "--common.security.ownerOnly", isOwnerOnly ? "true" : "false",
+                "--data", dataFolder, "--log-level", "Warning", "--common.security.defaultAccess", isOwnerOnly ? "Owner" : "Machine",
                 "--grpc-port", grpcPort.ToString(CultureInfo.InvariantCulture),
                 "--http-port", httpPort.ToString(CultureInfo.InvariantCulture),
             ])

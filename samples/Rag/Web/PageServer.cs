@@ -86,15 +86,16 @@ internal sealed class PageServer : IAsyncDisposable
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = PageLimits.BodyBytesMax;
-            if (isOwnerOnly)
-            {
-                OwnerOnlyPorts.Use(kestrel);
-            }
             kestrel.Listen(IPAddress.Loopback, port);
         });
         configure(builder.Services.AddRoutingCore());
         builder.Logging.ClearProviders();
         var app = builder.Build();
+        if (isOwnerOnly)
+        {
+            app.Use(new OwnerCheck("To serve others, start it with --allow-other-accounts.").InvokeAsync);
+        }
+
         app.Use(ErrorReplies.HandleAsync);
         app.Use(OwnOrigin.RequireAsync);
         return app;

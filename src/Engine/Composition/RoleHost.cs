@@ -3,6 +3,7 @@ using MiniMilvus.DataNode;
 using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
+using MiniMilvus.Engine.Security;
 using MiniMilvus.Host;
 using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Grpc;
@@ -125,6 +126,11 @@ internal sealed class RoleHost(ProcessContext process)
         process.StopsServing += () => coordinator.Role?.KeepSessions();
         services.Publish(await CatalogWiring.StartAsync(node, ct));
         RootLogin.RequirePassword(options, open.Access);
+        if (options.Security.AuthorizationEnabled)
+        {
+            await LoginChoice.RecordAsync(node.Stores.Meta, ct);
+        }
+
         HealthWiring.Start(process, node.Stores, coordinator, node.Address, node.Id);
         await SpareNode.StartAsync(node, ct);
 

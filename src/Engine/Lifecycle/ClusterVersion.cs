@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Engine.Security;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 
@@ -17,6 +18,7 @@ internal static class ClusterVersion
         var mark = await DeploymentMark.FindAsync(meta, ct);
         if (mark?.Version < ProtocolVersion.Current)
         {
+            await LoginChoice.MigrateAsync(meta, mark.Version, ct);
             await DeploymentMark.RaiseVersionAsync(meta, mark, ct);
             Log.ClusterVersionRaised(logger, ProtocolVersion.Current);
         }

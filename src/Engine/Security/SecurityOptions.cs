@@ -12,15 +12,19 @@ public sealed record SecurityOptions
     /// <summary>Whether connections between roles use mutual TLS (<see cref="InternalTlsOptions"/>).</summary>
     public bool InternalTlsEnabled { get; init; }
 
-    /// <summary>
-    /// Whether clients have to log in, and may do what their roles may. A server listens only on loopback until it is set to either value.
-    /// </summary>
+    /// <summary>Whether clients must log in. Data that has required a login needs it set to either value from then on.</summary>
     public bool AuthorizationEnabled { get => ChosenAuthorization ?? false; init => ChosenAuthorization = value; }
 
     internal bool? ChosenAuthorization { get; private init; }
 
-    /// <summary>Whether the ports accept only local connections from the account that runs the server (on Linux, also root).</summary>
-    public bool OwnerOnly { get; init; }
+    /// <summary>Whom the server serves while <see cref="AuthorizationEnabled"/> is not set.</summary>
+    public DefaultAccess DefaultAccess { get; init; } = OperatingSystem.IsLinux() ? DefaultAccess.Owner : DefaultAccess.Machine;
+
+    internal bool ServesOnlyOwner => ChosenAuthorization is null && DefaultAccess == DefaultAccess.Owner;
+
+    /// <summary>A root password shows that a login was intended.</summary>
+    internal bool MayServeOtherMachines =>
+        ChosenAuthorization is not null || (DefaultAccess == DefaultAccess.Everybody && DefaultRootPassword.Length == 0);
 
     /// <summary>
     /// The password of root, until users or roles are first changed. It also replaces a stored <c>Milvus</c>. A server with a login needs

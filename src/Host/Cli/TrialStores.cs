@@ -46,7 +46,9 @@ internal sealed class TrialStores : IDisposable
                 .. ProcessLauncher.Self, "run", "--roles", "LogStore", "--data", folder, "--grpc-port", "0", "--http-port", "0",
                 "--log-level", "Warning", "--exit-on-stdin-close",
                 "--coordinator", new IPEndPoint(IPAddress.Parse(address), port).ToString(),
-                "--common.security.authorizationEnabled", options.Security.AuthorizationEnabled ? "true" : "false",
+                .. options.Security.ChosenAuthorization is { } login
+                    ? ["--common.security.authorizationEnabled", $"{login}"]
+                    : Array.Empty<string>(),
                 .. !options.Security.InternalTlsEnabled ? Array.Empty<string>() :
                 [
                     "--common.security.internalTlsEnabled", "true", "--internalTls.sni", options.InternalTls.Sni,

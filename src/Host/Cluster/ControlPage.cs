@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Hosting;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Http;
+using MiniMilvus.Host.Security;
 using MiniMilvus.LiveView;
 
 namespace MiniMilvus.Host.Cluster;
@@ -28,6 +29,11 @@ internal sealed class ControlPage : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
         builder.Services.AddRoutingCore().AddSingleton<IHostLifetime>(new NoSignals());
         var page = new ControlPage(builder.Build(), options.Security.AuthorizationEnabled ? new PageLogin(supervisor, time) : null);
+        if (options.Security.ServesOnlyOwner)
+        {
+            page._app.Use(new OwnerCheck().InvokeAsync);
+        }
+
         if (page._login is { } login)
         {
             page._app.Use(login.InvokeAsync);

@@ -52,7 +52,7 @@ internal sealed class KestrelPorts : IPorts, IAsyncDisposable
         var plan = DeploymentPlan.Of(options);
         _early = _owned.Add(new EarlyPort(options));
         _owned.Add(new WarmUp(options.Roles));
-        _settings = _owned.Add(await WebSettings.ReadAsync(setup, ct));
+        _settings = _owned.Add(WebSettings.Read(setup));
         _waiting.State = "waiting";
         if (setup.Restarts && (Outage.IsPossible(plan) || options.Coordinator.EnableActiveStandby))
         {

@@ -1,5 +1,5 @@
 using System.Net;
-using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Security;
 
 namespace MiniMilvus.Host.Http;
 
@@ -9,11 +9,9 @@ internal static class ListenAddress
     public static IPAddress Of(HostOptions options)
     {
         var address = IPAddress.Parse(options.Listen);
-        if (!IPAddress.IsLoopback(address) && options.Security.ChosenAuthorization is null)
+        if (!IPAddress.IsLoopback(address) && !options.Security.MayServeOtherMachines)
         {
-            throw MiniMilvusException.Invalid($"other machines can reach {address}, so the login must be switched on or off: "
-                + "set the variable MINIMILVUS__Common__Security__AuthorizationEnabled to true, "
-                + "or to false to let everybody who can connect read, change and delete all data");
+            throw LoginChoice.Missing($"other machines can reach {address}");
         }
 
         return address;

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using MiniMilvus.Host.Security;
 
 namespace MiniMilvus.Host.Http;
 
@@ -23,11 +22,6 @@ internal sealed class WaitingPort(HostOptions options) : IAsyncDisposable
         }
 
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        if (options.Security.OwnerOnly)
-        {
-            builder.WebHost.ConfigureKestrel(OwnerOnlyPorts.Use);
-        }
-
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(ListenAddress.Of(options), options.HttpPort));
         _app = builder.Build();
         _app.Run(context =>

@@ -11,6 +11,7 @@ using MiniMilvus.Engine.Http;
 using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Engine.Machine;
+using MiniMilvus.Engine.Security;
 using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Host.Wiring;
@@ -76,6 +77,7 @@ internal sealed class WebServer : IAsyncDisposable
     /// <returns>The address to register for other roles.</returns>
     public async Task<string> ListenAsync(OpenProcess open, CancellationToken ct)
     {
+        await LoginChoice.RequireAsync(open.Stores.Meta, Options.Security, ct);
         UseMiddleware(open);
         try
         {
@@ -129,11 +131,6 @@ internal sealed class WebServer : IAsyncDisposable
     private void AddPorts(WebApplicationBuilder builder)
     {
         _settings.Api.AddServices(builder.Services);
-        if (Options.Security.OwnerOnly)
-        {
-            builder.WebHost.ConfigureKestrel(OwnerOnlyPorts.Use);
-        }
-
         if (Options.Has(Roles.Proxy))
         {
             builder.Services.Configure<SocketTransportOptions>(StreamLimits.Set);
@@ -197,6 +194,11 @@ internal sealed class WebServer : IAsyncDisposable
             return next(context);
         });
         _app.Use(_settings.Policy.InvokeAsync);
+        if (Options.Security.ServesOnlyOwner)
+        {
+            _app.Use(new OwnerCheck { IsOpen = NeedsNoOwner }.InvokeAsync);
+        }
+
         _app.Use(new CallerCheck(open.Deployment).InvokeAsync);
         _app.Use(_settings.Api.InvokeAsync);
         _app.Use(_held.InvokeAsync);
@@ -209,6 +211,12 @@ internal sealed class WebServer : IAsyncDisposable
         _app.Use(new MessageWaiting(_process.Memory.Messages, _process.Time).InvokeAsync);
         _app.Use(GrpcFailures.InvokeAsync);
     }
+
+    /// <summary>Probes and metrics show no rows, and the calls of other roles have already been checked for the secret.</summary>
+    private bool NeedsNoOwner(HttpContext context) =>
+        context.Request.Path.Value is "/healthz" or "/livez" or "/metrics"
+        || context.Request.Path.StartsWithSegments("/grpc.health.v1.Health", StringComparison.Ordinal)
+        || (Options.RoleSecret.Length > 0 && context.GetEndpoint()?.Metadata.GetMetadata<RoleService>() is not null);
 
     /// <summary>Created on first use, which keeps its routes out of the start.</summary>
     private RestApi? FindRestApi() => _roles is not { } roles ? null : LazyInitializer.EnsureInitialized(ref _rest, () => new RestApi(

@@ -10,7 +10,7 @@ namespace MiniMilvus.Host.Http;
 internal sealed record WebSettings(
     IPAddress Address, OwnAddress Own, ApiPort Api, PortPolicy Policy, RoleTls? RoleTls, TelemetryServices Telemetry) : IDisposable
 {
-    public static async Task<WebSettings> ReadAsync(ServerSetup setup, CancellationToken ct)
+    public static WebSettings Read(ServerSetup setup)
     {
         var (options, time) = (setup.Options, setup.Platform.Time);
         var address = ListenAddress.Of(options);
@@ -24,11 +24,6 @@ internal sealed record WebSettings(
         tls?.LogTo(logger);
         var own = new OwnAddress(options);
         var api = new ApiPort(tls, new RestOrigins(options.RestOrigins, own), time);
-        if (options.Security.OwnerOnly)
-        {
-            await OwnerOnlyPorts.RequireSupportAsync("Turn off Common:Security:OwnerOnly.", ct);
-        }
-
         return new(address, own, api, policy, roleTls, new TelemetryServices(setup.Hooks.ExportsTelemetry));
     }
 

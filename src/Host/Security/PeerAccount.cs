@@ -1,7 +1,9 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Host.Security;
 
@@ -28,6 +30,29 @@ internal static class PeerAccount
         var rows = Enumerable.Repeat<string[]>(["/proc/net/tcp", "/proc/net/tcp6"], TableReadsMax).SelectMany(tables => tables)
             .Where(File.Exists).SelectMany(File.ReadLines);
         return FindUser(rows, client, server) is { } user && (user == "0" || user == $"{GetEffectiveUser()}");
+    }
+
+    /// <summary>Throws if this system would not recognize the owner.</summary>
+    public static async Task RequireSupportAsync(string remedy, CancellationToken ct)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        using var client = new TcpClient(AddressFamily.InterNetwork);
+        listener.Start();
+        await client.ConnectAsync((IPEndPoint)listener.LocalEndpoint, ct);
+        var reason = "the connection is not listed";
+        try
+        {
+            if (await IsOwnerAsync((IPEndPoint)client.Client.LocalEndPoint!, (IPEndPoint)listener.LocalEndpoint))
+            {
+                return;
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or Win32Exception)
+        {
+            reason = e.Message;
+        }
+
+        throw MiniMilvusException.Invalid($"This system does not report the account of a local connection ({reason}). {remedy}");
     }
 
     /// <summary>Searches rows of <c>/proc/net/tcp</c> and <c>tcp6</c>.</summary>

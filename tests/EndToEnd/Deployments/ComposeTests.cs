@@ -34,9 +34,11 @@ public sealed class ComposeTests
     }
 
     [Fact]
-    public void Every_server_decides_on_the_login() => Assert.All(
+    public void Every_server_has_only_a_default_for_the_login() => Assert.All(
         Read().Services.Values.Where(service => service.Build is not null),
-        server => Assert.Equal("false", server.Environment["MINIMILVUS__Common__Security__AuthorizationEnabled"]));
+        server => Assert.Equal(
+            KeyValuePair.Create("MINIMILVUS__Common__Security__DefaultAccess", "Everybody"),
+            Assert.Single(server.Environment, variable => variable.Key.Contains("Security", StringComparison.Ordinal))));
 
     [Fact]
     public void Image_contains_the_scripts_that_health_checks_run()

@@ -17,6 +17,9 @@ public sealed class StoredReleaseTests : IDisposable
     private static readonly string[] s_releasesWithRequests = ["69bf1e6b", "0.9.0"];
     private static readonly string[] s_bookVectors = ["graph", "int8", "lists"];
 
+    /// <summary>The archives have users, so a server needs this choice.</summary>
+    private static readonly string[] s_noLogin = ["--common.security.authorizationEnabled", "false"];
+
     private readonly DataFolder _folder = new(isUnderTest: false);
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private JsonObject _rows = [];
@@ -37,7 +40,7 @@ public sealed class StoredReleaseTests : IDisposable
         await ExtractAsync(release);
         await RunAsync("verify", "--data", _folder.Data);
 
-        await using (var server = await ServerProcess.HostAsync(_folder.Data))
+        await using (var server = await ServerProcess.HostAsync(_folder.Data, s_noLogin))
         {
             await AssertAllCollectionsAsync(server);
             var alias = await PostAsync(server, "aliases/describe", new() { ["aliasName"] = "live" });
@@ -54,7 +57,7 @@ public sealed class StoredReleaseTests : IDisposable
 
         var report = await RunAsync("verify", "--data", _folder.Data);
         Assert.Equal(release == "69bf1e6b", report.Contains("DUPLICATES collection 'twice' in database 'default': 1 rows"));
-        await using (var server = await ServerProcess.HostAsync(_folder.Data))
+        await using (var server = await ServerProcess.HostAsync(_folder.Data, s_noLogin))
         {
             await AssertAllCollectionsAsync(server);
             Assert.False(await HasRebuiltBooksAsync(server));
@@ -76,7 +79,7 @@ public sealed class StoredReleaseTests : IDisposable
         string[] settings =
         [
             "--storageType", "remote", "--minio.address", $"http://{s3.Endpoint.Authority}", "--minio.bucketName", FakeS3.Bucket,
-            "--minio.accessKeyId", FakeS3.AccessKey, "--minio.secretAccessKey", FakeS3.SecretKey,
+            "--minio.accessKeyId", FakeS3.AccessKey, "--minio.secretAccessKey", FakeS3.SecretKey, .. s_noLogin,
         ];
         await using (var server = await ServerProcess.HostAsync(_folder.Data, settings))
         {
@@ -99,7 +102,7 @@ public sealed class StoredReleaseTests : IDisposable
     {
         await ExtractAsync("0.9.0");
         await using var server = await ServerProcess.HostAsync(
-            _folder.Data, "--common.retentionDuration", "0", "--dataCoord.compaction.enableAutoCompaction", "false");
+            _folder.Data, ["--common.retentionDuration", "0", "--dataCoord.compaction.enableAutoCompaction", "false", .. s_noLogin]);
         await ReplaceFirstBookAsync(server);
 
         var job = (await PostAsync(server, "collections/compact", new() { ["collectionName"] = "books" })).AsObject();
@@ -120,7 +123,7 @@ public sealed class StoredReleaseTests : IDisposable
     public async Task Snapshot_with_obsolete_indexes_can_be_forked_after_its_source_has_rebuilt_them()
     {
         await ExtractAsync("5bf0dced");
-        await using var server = await ServerProcess.HostAsync(_folder.Data);
+        await using var server = await ServerProcess.HostAsync(_folder.Data, s_noLogin);
         await AssertAllCollectionsAsync(server);
         await WaitForIndexesAsync(server);
 

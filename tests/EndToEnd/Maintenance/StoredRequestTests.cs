@@ -20,7 +20,7 @@ public sealed class StoredRequestTests : IDisposable
     {
         await ReleaseArchives.ExtractAsync(release, _folder.Path);
         var stored = StoredRequests.In(_folder.Path);
-        await using var ports = new KestrelPorts(TestHost.In(_folder.Data));
+        await using var ports = new KestrelPorts(TestHost.In(_folder.Data) with { Security = new() { AuthorizationEnabled = false } });
         var platform = Platform.Real with { Time = new EarlierClock(stored.KilledAt) };
         await using var server = await Server.StartAsync(ports.Setup with { Platform = platform }, ports, default);
         var address = ports.Announce().Grpc;

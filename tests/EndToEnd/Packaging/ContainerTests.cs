@@ -66,19 +66,14 @@ public sealed class ContainerTests
     }
 
     [Theory]
-    [InlineData("false", "milvus run standalone", "")]
-    [InlineData("true", "milvus run standalone", "COMMON_SECURITY_AUTHORIZATIONENABLED=true")]
-    [InlineData("true", "milvus run standalone", "MINIMILVUS__COMMON__SECURITY__AUTHORIZATIONENABLED=true")]
-    [InlineData("", "milvus run standalone --config own.json", "")]
-    [InlineData("", "milvus run standalone", "", "appsettings.json")]
+    [InlineData("Everybody", "milvus run standalone", "")]
+    [InlineData("Everybody true", "milvus run standalone", "COMMON_SECURITY_AUTHORIZATIONENABLED=true")]
     [InlineData("", "", "")]
-    public async Task Only_Milvuss_command_switches_the_login_off_and_it_overrides_no_setting(
-        string expected, string command, string variable, string file = "own.json")
+    public async Task Only_Milvuss_command_supplies_a_default_for_the_login(string expected, string command, string variable)
     {
         using var folder = new DataFolder();
-        await File.WriteAllTextAsync(Path.Combine(folder.Path, file), "{}");
-        await File.WriteAllTextAsync(
-            Path.Combine(folder.Path, "minimilvus"), "#!/bin/sh\nenv | grep -i '^MINIMILVUS__.*AuthorizationEnabled=' | cut -d= -f2\n");
+        await File.WriteAllTextAsync(Path.Combine(folder.Path, "minimilvus"),
+            "#!/bin/sh\necho $MINIMILVUS__Common__Security__DefaultAccess $MINIMILVUS__Common__Security__AuthorizationEnabled\n");
 
         var (code, output) = await Tools.RunAsync(
             TimeSpan.FromMinutes(1),

@@ -123,7 +123,7 @@ async function checkOrigins() {
 async function checkAccounts() {
   if (process.platform !== 'linux' || process.getuid() !== 0) return;
   for (const url of [page, `http://127.0.0.1:${serverPort}`]) {
-    const get = `http.get('${url}', () => process.exit(0)).on('error', () => process.exit(7))`;
+    const get = `http.get('${url}', (reply) => process.exit(reply.statusCode === 403 ? 7 : 0))`;
     await promisify(execFile)(process.execPath, ['-e', get]);
     await assert.rejects(promisify(execFile)(process.execPath, ['-e', `process.setuid('nobody'); ${get}`]), { code: 7 });
   }
