@@ -11,6 +11,9 @@ namespace MiniMilvus.Rag;
 /// <param name="Warning">Why the text may differ from what the author wrote, or null.</param>
 public sealed record DocumentPassage(string Text, string Heading, int? FirstPage, int? LastPage, string? Warning)
 {
+    /// <inheritdoc cref="DocumentView.DetectedEncoding"/>
+    public string? DetectedEncoding { get; init; }
+
     /// <summary>Splits a file into one or more passages, in reading order. The extension of the name selects the format.</summary>
     /// <exception cref="UnreadableFileException">The file is damaged, encrypted or has no text.</exception>
     public static IReadOnlyList<DocumentPassage> ReadAll(string fileName, byte[] content)
@@ -18,7 +21,10 @@ public sealed record DocumentPassage(string Text, string Heading, int? FirstPage
         ArgumentException.ThrowIfNullOrWhiteSpace(fileName);
         ArgumentNullException.ThrowIfNull(content);
         var passages = Chunker.Cut(fileName, DocumentReader.Read(fileName, content)).Where(p => !string.IsNullOrWhiteSpace(p.CleanText))
-            .Select(p => new DocumentPassage(p.CleanText.Trim(), p.Heading, p.Units.Min(u => u.Page), p.Units.Max(u => u.Page), p.Warning))
+            .Select(p => new DocumentPassage(p.CleanText.Trim(), p.Heading, p.Units.Min(u => u.Page), p.Units.Max(u => u.Page), p.Warning)
+            {
+                DetectedEncoding = p.DetectedEncoding,
+            })
             .ToList();
         return passages.Count > 0 ? passages : throw new UnreadableFileException(DocumentReader.WithoutText);
     }

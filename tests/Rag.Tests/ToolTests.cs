@@ -2,6 +2,7 @@ using System.Text.Json;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Mcp;
+using MiniMilvus.Rag.Terminal;
 using MiniMilvus.Rag.Tests.Library;
 using MiniMilvus.Rag.Tests.Support;
 
@@ -64,11 +65,33 @@ public sealed class ToolTests(LibraryServer server) : IClassFixture<LibraryServe
     }
 
     [Fact]
-    public async Task Guessed_encoding_is_reported_across_restarts_until_the_file_is_converted()
+    public async Task Detected_encoding_is_reported_across_restarts_until_the_file_is_converted()
+    {
+        const string text = "Grüße aus der Küche in Kaunas\n";
+        var folder = server.Write(_alias, ("n/sure.md", """**Grüße** {"DetectedEncoding":"none"}"""));
+        await File.WriteAllBytesAsync(Path.Combine(folder, "a.txt"), Samples.In("windows-1252", text));
+        using var first = await OpenAsync(folder);
+        using var restarted = await OpenAsync();
+        await restarted.RefreshAsync(null, default);
+        foreach (var library in new[] { first, restarted })
+        {
+            var read = Json(await new ReadTool("a.txt", 0, 0, 99).RunAsync(library, library.ScopeOf([]), default));
+            var hit = (await SearchAsync(library, "Kaunas")).GetProperty("passages")[0];
+            Assert.All([read, hit], r => Assert.Equal("windows-1252", r.GetProperty("detectedEncoding").GetString()));
+            Assert.Equal(["a.txt: read as windows-1252"], Wording.Encodings(library.Sources[0]));
+            Assert.Empty(Wording.Warnings(library.Sources[0]));
+        }
+        server.Write(_alias, ("n/a.txt", text));
+        await restarted.RefreshAsync(null, default);
+        Assert.Empty(Wording.Encodings(restarted.Sources[0]));
+    }
+
+    [Fact]
+    public async Task Warning_is_reported_across_restarts_until_the_file_is_repaired()
     {
         const string text = "Eglė;Kaunas\n";
         var folder = server.Write(_alias, ("n/sure.md", """**Eglė** {"Warning":"none"}"""));
-        await File.WriteAllBytesAsync(Path.Combine(folder, "a.csv"), Samples.In("windows-1257", text));
+        await File.WriteAllBytesAsync(Path.Combine(folder, "a.csv"), [.. Samples.In("utf-8", $"\uFEFF{text}"), 0xE9]);
         using var first = await OpenAsync(folder);
         using var restarted = await OpenAsync();
         await restarted.RefreshAsync(null, default);
@@ -76,7 +99,7 @@ public sealed class ToolTests(LibraryServer server) : IClassFixture<LibraryServe
         {
             var read = Json(await new ReadTool("a.csv", 0, 0, 99).RunAsync(library, library.ScopeOf([]), default));
             var hit = (await SearchAsync(library, "Kaunas")).GetProperty("passages")[0];
-            Assert.All([read, hit], r => Assert.Contains("was guessed", r.GetProperty("warning").GetString(), StringComparison.Ordinal));
+            Assert.All([read, hit], r => Assert.Contains("U+FFFD", r.GetProperty("warning").GetString(), StringComparison.Ordinal));
             Assert.Equal("""["a.csv"]""", Assert.Single(Warnings(library)).GetProperty("paths").GetRawText());
         }
         server.Write(_alias, ("n/a.csv", text));

@@ -45,6 +45,8 @@ internal sealed class FakeLibrary : ILibrary
     /// <summary>The reader's warning about every file that is added.</summary>
     public string? Warning { get; set; }
 
+    public string? DetectedEncoding { get; set; }
+
     /// <summary>Applied to every answer.</summary>
     public Func<Answer, Answer> Amend { get; set; } = answer => answer;
 
@@ -64,7 +66,7 @@ internal sealed class FakeLibrary : ILibrary
             ? new SourceFile(f.Path, 0, "no text in it")
             : new SourceFile(f.Path, Sentences(f.Text).Count, null, Warning)
             {
-                Version = PassageStore.HashOf(f.Text)[..SourceFile.VersionLength],
+                Version = PassageStore.HashOf(f.Text)[..SourceFile.VersionLength], DetectedEncoding = DetectedEncoding,
             });
         var source = new Source(id, name, folder, IsTicked: true, [.. listed]);
         Set(_sources.RemoveAll(s => s.Id == id).Add(source));

@@ -81,6 +81,15 @@ public sealed class SourceTests(Browser browser)
     });
 
     [Fact]
+    public Task Detected_encoding_is_mentioned_without_a_warning() => browser.RunAsync(async world =>
+    {
+        world.Library.DetectedEncoding = "windows-1252";
+        await world.DropAsync(("fees.txt", "A berth costs £49."));
+        await Expect(world.Page.Locator(".files .encoding")).ToHaveTextAsync("read as windows-1252");
+        await Expect(world.Page.Locator(".files .warning")).ToHaveCountAsync(0);
+    });
+
+    [Fact]
     public Task Hundreds_of_dropped_files_all_arrive() => browser.RunAsync(async world =>
     {
         await world.DropAsync([.. Enumerable.Range(0, 200).Select(i => ($"note-{i}.txt", $"Sentence number {i}"))]);

@@ -59,7 +59,10 @@ public static partial class Chunker
         var aligned = document.IsVerbatim || document.Text != document.CleanText
             ? SourceAlignment.Apply(document, passages, NameOf(path))
             : passages.ToImmutable();
-        return [.. aligned.Select(p => p with { Warning = document.Warning, Columns = document.Columns })];
+        return [.. aligned.Select(p => p with
+        {
+            Warning = document.Warning, DetectedEncoding = document.DetectedEncoding, Columns = document.Columns,
+        })];
 
         bool HasText() => units.Exists(u => u.Kind != TextBlockKind.Heading);
 

@@ -34,6 +34,9 @@ public sealed record Passage(
     /// <inheritdoc cref="DocumentView.Warning"/>
     public string? Warning { get; init; }
 
+    /// <inheritdoc cref="DocumentView.DetectedEncoding"/>
+    public string? DetectedEncoding { get; init; }
+
     /// <inheritdoc cref="DocumentView.Columns"/>
     public IReadOnlyList<string>? Columns { get; init; }
 

@@ -24,6 +24,9 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
 
     public bool IsEmpty => _blocks.Count == 0;
 
+    /// <summary>The first encoding that was detected, if the document has several parts.</summary>
+    public string? DetectedEncoding { get; set; } = source?.DetectedEncoding;
+
     /// <summary>Adds to the document's warning. Null and repeats have no effect.</summary>
     public void Warn(string? warning) => _warnings.AddRange(warning?.Split(WarningSeparator).Except(_warnings).ToList() ?? []);
 
@@ -73,6 +76,7 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
     public void Append(DocumentView inner, int levelsDown)
     {
         Warn(inner.Warning);
+        DetectedEncoding ??= inner.DetectedEncoding;
         foreach (var block in inner.Blocks)
         {
             var level = block.Kind == TextBlockKind.Heading ? Math.Min(block.Level + levelsDown, 6) : block.Level;
@@ -93,7 +97,7 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
         var clean = _text.ToString();
         return new(_title ?? Path.GetFileName(name), source?.Verbatim ?? clean, _blocks.ToImmutable())
         {
-            CleanText = clean, IsVerbatim = source is not null, Anchors = [.. _anchors],
+            CleanText = clean, IsVerbatim = source is not null, Anchors = [.. _anchors], DetectedEncoding = DetectedEncoding,
             Warning = _warnings.Count > 0 ? string.Join(WarningSeparator, _warnings) : null,
         };
     }

@@ -6,7 +6,7 @@ namespace MiniMilvus.Rag.Reading;
 public static class DocumentReader
 {
     /// <summary>Part of every file's hash, so that incrementing it makes existing stores read their files again.</summary>
-    public const int Version = 17;
+    public const int Version = 18;
 
     public const long BytesMax = 100 * 1024 * 1024;
     public const string WithoutText = "without text";

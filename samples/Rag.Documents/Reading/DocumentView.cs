@@ -20,6 +20,9 @@ public sealed record DocumentView(string Title, string Text, ImmutableArray<Text
     /// <summary>Why the text may differ from what the author wrote, or null.</summary>
     public string? Warning { get; init; }
 
+    /// <summary>The encoding that was detected, such as "windows-1252". Null if the text is UTF-8 or declares its encoding.</summary>
+    public string? DetectedEncoding { get; init; }
+
     /// <summary>The column names of a CSV or TSV file, if it has a header.</summary>
     public IReadOnlyList<string>? Columns { get; init; }
 

@@ -110,6 +110,7 @@ internal static partial class MailReader
             case TextPart { FileName: null, IsHtml: true } page:
                 var html = TextOf(page);
                 document.Warn(html.Warning);
+                document.DetectedEncoding ??= html.DetectedEncoding;
                 HtmlReader.AddTo(document, html.Normalized, TextBlockKind.Paragraph, line: null);
                 break;
             case TextPart { FileName: null, IsPlain: true } text:

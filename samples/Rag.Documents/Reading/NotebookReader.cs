@@ -12,7 +12,11 @@ internal static class NotebookReader
         {
             using var json = JsonDocument.Parse(source.Verbatim);
             var parts = json.RootElement.GetProperty("cells").EnumerateArray().SelectMany(Parts).Where(part => part.Length > 0);
-            var document = MarkdownReader.Read(name, new SourceText(string.Join("\n\n", parts)) { Warning = source.Warning });
+            var markdown = new SourceText(string.Join("\n\n", parts))
+            {
+                Warning = source.Warning, DetectedEncoding = source.DetectedEncoding,
+            };
+            var document = MarkdownReader.Read(name, markdown);
             return document with { IsVerbatim = false, Blocks = [.. document.Blocks.Select(b => b with { Line = null })] };
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)

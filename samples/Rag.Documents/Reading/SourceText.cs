@@ -19,6 +19,9 @@ internal sealed class SourceText
     /// <inheritdoc cref="DocumentView.Warning"/>
     public string? Warning { get; init; }
 
+    /// <inheritdoc cref="DocumentView.DetectedEncoding"/>
+    public string? DetectedEncoding { get; init; }
+
     /// <summary>The input for parsers: the same lines, separated by LF and without terminal escape sequences.</summary>
     public string Normalized => field ??= TextDecoder.Normalize(Verbatim);
 

@@ -14,9 +14,6 @@ internal static partial class TextDecoder
     private const int HeadBytes = 8192;
     private const int StrayControls = 3;
 
-    /// <summary>Below this, the detector often names the wrong code page.</summary>
-    private const float ConfidenceMin = 0.7f;
-
     static TextDecoder() => Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
 
     /// <param name="declared">The encoding that the file declares, if any.</param>
@@ -50,41 +47,25 @@ internal static partial class TextDecoder
         return reader.ReadToEnd();
     }
 
-    private static SourceText DecodeAs(byte[] bytes, Encoding encoding)
+    private static SourceText DecodeAs(byte[] bytes, Encoding encoding, string? detected = null)
     {
         var text = Read(bytes, encoding);
-        return new(text) { Warning = text.Contains('\uFFFD', StringComparison.Ordinal) ? InvalidBytes : null };
+        var warning = text.Contains('\uFFFD', StringComparison.Ordinal) ? InvalidBytes : null;
+        return new(text) { Warning = warning, DetectedEncoding = detected };
     }
 
     private static SourceText Detect(byte[] bytes)
     {
-        if (CharsetDetector.DetectFromBytes(bytes).Detected is not { Encoding: { } detected, Confidence: >= ConfidenceMin } result)
+        // The classic Mac code pages are obsolete, and outscore Windows-1252 on English with curly apostrophes.
+        var best = CharsetDetector.DetectFromBytes(bytes).Details?
+            .Where(candidate => candidate.Encoding is { } known && !known.WebName.Contains("mac", StringComparison.Ordinal))
+            .MaxBy(candidate => candidate.Confidence) ?? throw new UnreadableFileException(UnknownEncoding);
+        if (best.HasBOM)
         {
-            throw new UnreadableFileException(UnknownEncoding);
+            return DecodeAs(bytes, best.Encoding);
         }
-        if (result.HasBOM)
-        {
-            return DecodeAs(bytes, detected);
-        }
-        // One invalid byte makes the detector rule out UTF-8, and a code page would garble all the valid sequences.
-        var utf8 = Encoding.UTF8.GetString(bytes);
-        if (utf8.Count(c => !char.IsAscii(c)) > 2 * utf8.Count(c => c == '\uFFFD'))
-        {
-            throw new UnreadableFileException("UTF-8 mixed with invalid bytes: save it as UTF-8");
-        }
-        var encoding = AsInBrowsers(detected);
-        try
-        {
-            // A wrong code page can yield plausible words, so even a confident result is reported.
-            return new(Read(bytes, Encoding.GetEncoding(encoding.CodePage, encoding.EncoderFallback, DecoderFallback.ExceptionFallback)))
-            {
-                Warning = $"the encoding was guessed ({encoding.WebName}), so non-ASCII characters may be wrong: save it as UTF-8",
-            };
-        }
-        catch (DecoderFallbackException e)
-        {
-            throw new UnreadableFileException(UnknownEncoding, e);
-        }
+        var encoding = AsInBrowsers(best.Encoding);
+        return DecodeAs(bytes, encoding, encoding.WebName);
     }
 
     /// <returns>Null if the name is missing or unknown.</returns>

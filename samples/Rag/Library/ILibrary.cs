@@ -94,6 +94,10 @@ internal sealed record SourceFile(string Path, int Passages, string? SkippedBeca
     /// <summary>The start of the stored content's hash. Null if nothing is stored, and empty while a write is in progress.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Version { get; init; }
+
+    /// <inheritdoc cref="DocumentView.DetectedEncoding"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? DetectedEncoding { get; init; }
 }
 
 /// <param name="IsComplete">Every selected source has been scanned, no change is waiting, and every passage has its vector.</param>

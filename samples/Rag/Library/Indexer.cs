@@ -210,7 +210,7 @@ internal sealed class Indexer(
             return new(
                 new(known.Path, content.Hash, passages.Length, null, content.Stamp)
                 {
-                    Modified = content.Modified, Warning = document.Warning,
+                    Modified = content.Modified, Warning = document.Warning, DetectedEncoding = document.DetectedEncoding,
                 },
                 passages, previous, PassageRow.EncodeProperties(document.Properties));
         }

@@ -14,6 +14,9 @@ internal sealed record IndexedFile(
 
     /// <summary>The reader's warning about the stored version.</summary>
     public string? Warning { get; init; }
+
+    /// <inheritdoc cref="Reading.DocumentView.DetectedEncoding"/>
+    public string? DetectedEncoding { get; init; }
 }
 
 /// <summary>The indexing state of one source. Looking up or changing a file takes logarithmic time.</summary>
@@ -61,7 +64,7 @@ internal sealed class SourceFiles
 
         SourceFile Describe(IndexedFile f) => new(f.Path, Served.IsWithdrawn(f.Path) ? 0 : f.Passages, f.Problem, f.Warning)
         {
-            Version = f.Hash?[..Math.Min(f.Hash.Length, SourceFile.VersionLength)],
+            Version = f.Hash?[..Math.Min(f.Hash.Length, SourceFile.VersionLength)], DetectedEncoding = f.DetectedEncoding,
         };
     }
 

@@ -66,10 +66,10 @@ internal sealed class SourceList(PassageStore store, int dimension)
             }
             _sources[description.Id] = (description, files);
         }
-        await foreach (var head in new FileQueries(store).WithWarningAsync(ct))
+        await foreach (var head in new FileQueries(store).WithRemarkAsync(ct))
         {
             var files = FilesOf(head.Source);
-            files?.Set(files[head.Path] with { Warning = head.Passage.Warning });
+            files?.Set(files[head.Path] with { Warning = head.Passage.Warning, DetectedEncoding = head.Passage.DetectedEncoding });
         }
     }
 

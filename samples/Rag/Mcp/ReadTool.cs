@@ -40,6 +40,7 @@ internal sealed record ReadTool(string File, int Offset, int Before, int After, 
         {
             File = file.Name, Offset = start, NextOffset = end < text.Length ? end : (int?)null,
             Line = document.IsVerbatim ? LineAt(text, start) : (int?)null, Text = text[start..end], document.Warning,
+            document.DetectedEncoding,
         };
     }
 

@@ -24,9 +24,9 @@ internal sealed class FileQueries(PassageStore store)
             .ToListAsync(ct);
     }
 
-    /// <summary>The first passage of each file that was read with a warning.</summary>
-    public IAsyncEnumerable<StoredPassage> WithWarningAsync(CancellationToken ct) =>
-        store.ScanAsync($"{PassageSchema.Ordinal} == 0 and {PassageLayout.HasWarning}", PassageSchema.PassageFields, PassageRows, ct)
+    /// <summary>The first passage of each file that was read with a warning or in a detected encoding.</summary>
+    public IAsyncEnumerable<StoredPassage> WithRemarkAsync(CancellationToken ct) =>
+        store.ScanAsync($"{PassageSchema.Ordinal} == 0 and {PassageLayout.HasRemark}", PassageSchema.PassageFields, PassageRows, ct)
             .SelectMany(PassageRow.ReadPassages);
 
     public async Task<string> TextAsync(ListedFile file, CancellationToken ct) =>

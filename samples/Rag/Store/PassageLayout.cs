@@ -11,10 +11,11 @@ namespace MiniMilvus.Rag.Store;
 /// <param name="Blocks">Kind, start, length, level, page and line of each block; 0 means no page or line.</param>
 /// <param name="CleanText">Null if it equals the passage's text.</param>
 internal sealed record PassageLayout(
-    int[][] Blocks, int CleanStart, string? CleanText, int? Line, string? Warning = null, IReadOnlyList<string>? Columns = null)
+    int[][] Blocks, int CleanStart, string? CleanText, int? Line, string? Warning = null, IReadOnlyList<string>? Columns = null,
+    string? DetectedEncoding = null)
 {
     /// <summary>A filter. The clean text cannot match it, because its quotes are escaped.</summary>
-    public static readonly string HasWarning = $"{PassageSchema.Blocks} like {Filter.Quote($"%\"{nameof(Warning)}\":%")}";
+    public static readonly string HasRemark = $"({Has(nameof(Warning))} or {Has(nameof(DetectedEncoding))})";
 
     private static readonly JsonSerializerOptions Options = new()
     {
@@ -25,7 +26,7 @@ internal sealed record PassageLayout(
         new PassageLayout(
             [.. passage.Blocks.Select(b => new[] { (int)b.Kind, b.Start, b.Length, b.Level, b.Page ?? 0, b.Line ?? 0 })],
             passage.CleanStart, passage.CleanText == passage.Text ? null : passage.CleanText, passage.Line, passage.Warning,
-            passage.Columns),
+            passage.Columns, passage.DetectedEncoding),
         Options);
 
     /// <summary>Completes a passage that was read from the other columns.</summary>
@@ -39,7 +40,9 @@ internal sealed record PassageLayout(
             Blocks = [.. layout.Blocks
                 .Select(b => new TextBlock((TextBlockKind)b[0], b[1], b[2], b[3], b[4] == 0 ? null : b[4], b[5] == 0 ? null : b[5]))],
             CleanStart = layout.CleanStart, CleanText = layout.CleanText ?? passage.Text, Line = layout.Line,
-            Warning = layout.Warning, Columns = layout.Columns,
+            Warning = layout.Warning, Columns = layout.Columns, DetectedEncoding = layout.DetectedEncoding,
         };
     }
+
+    private static string Has(string member) => $"{PassageSchema.Blocks} like {Filter.Quote($"%\"{member}\":%")}";
 }

@@ -22,6 +22,10 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
     public void Show(Source source)
     {
         output.WriteLine($"Source   {Wording.Of(source)}");
+        foreach (var encoding in Wording.Encodings(source))
+        {
+            output.WriteLine($"Encoding {encoding}");
+        }
         foreach (var warning in Wording.Warnings(source))
         {
             output.WriteLine($"Warning  {warning}");

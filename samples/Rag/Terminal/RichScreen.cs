@@ -37,6 +37,10 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
     public void Show(Source source)
     {
         console.MarkupLine($"[grey62]{(source.IsTicked ? "[green]✓[/]" : "·")} {Markup.Escape(Wording.Of(source))}[/]");
+        foreach (var encoding in Wording.Encodings(source))
+        {
+            console.MarkupLine($"    [grey62]{Markup.Escape(encoding)}[/]");
+        }
         foreach (var warning in Wording.Warnings(source))
         {
             console.MarkupLine($"    [yellow]warning[/] [grey62]{Markup.Escape(warning)}[/]");

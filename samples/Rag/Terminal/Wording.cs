@@ -60,6 +60,11 @@ internal static class Wording
     public static IEnumerable<string> Warnings(Source source) => source.Files.Where(f => f is { Warning: not null, Passages: > 0 })
         .GroupBy(f => f.Warning!, f => f.Path).Select(paths => Of(new SkippedGroup(paths.Key, IsFailure: false, [.. paths])));
 
+    public static IEnumerable<string> Encodings(Source source) => source.Files
+        .Where(f => f is { DetectedEncoding: not null, Passages: > 0 })
+        .GroupBy(f => f.DetectedEncoding, f => f.Path)
+        .Select(paths => Of(new SkippedGroup($"read as {paths.Key}", IsFailure: false, [.. paths])));
+
     public static string Percent(double share) =>
         share.ToString("P0", CultureInfo.InvariantCulture).Replace(" ", "", StringComparison.Ordinal);
 

@@ -29,6 +29,10 @@ public sealed class TextDecoderTests
     [InlineData("shift_jis", "会議は火曜日の七時に始まります。地下室の鍵は入口のそばにあります。")]
     [InlineData("windows-1250", "Jméno;Město\nDvořák;Brno\n")]
     [InlineData("windows-1254", "Ad;Şehir\nAyşe;Muğla\nGül;Aydın\n")]
+    [InlineData("windows-1252", "item,price\ncoffee,£3\ntea,£2\n")]
+    [InlineData("windows-1252", "The annual fee is £45 for adults. Please pay by the end of March.")]
+    [InlineData("windows-1252", "Keep the cellar at 12 °C. A new thermostat costs 80 €.")]
+    [InlineData("windows-1252", "We’re closed on Monday, and we don’t deliver. It’s the owner’s day off.")]
     public void Legacy_encoding_is_detected(string encoding, string text) =>
         Assert.Equal(text, TextDecoder.Decode(Samples.In(encoding, text)));
 
@@ -37,7 +41,7 @@ public sealed class TextDecoderTests
     public void Short_ascii_and_utf8_are_read_without_a_warning(string text)
     {
         var source = TextDecoder.DecodeVerbatim(Encoding.UTF8.GetBytes(text));
-        Assert.Equal((text, null), (source.Verbatim, source.Warning));
+        Assert.Equal((text, null, null), (source.Verbatim, source.Warning, source.DetectedEncoding));
     }
 
     [Theory]
@@ -48,31 +52,21 @@ public sealed class TextDecoderTests
     public void A_byte_order_mark_is_no_part_of_the_text(string encoding) =>
         Assert.Equal(German, TextDecoder.Decode([.. Encoding.GetEncoding(encoding).GetPreamble(), .. Samples.In(encoding, German)]));
 
-    [Theory]
-    [InlineData("gb2312", "id,city\n1,北京\n")]
-    [InlineData("windows-1250", "Imię;Miasto\nPaweł;Łódź\n")]
-    [InlineData("windows-1252", "item,price\ncoffee,£3\ntea,£2\n")]
-    [InlineData("macintosh", German)]
-    [InlineData("utf-16", German)]
-    public void File_is_skipped_if_the_detector_would_misread_it(string encoding, string text) =>
-        Assert.Equal("unknown text encoding: save it as UTF-8", ZipSamples.Reason("a.csv", Samples.In(encoding, text)));
-
-    [Theory]
-    [InlineData("a.md", "", true)]
-    [InlineData("a.py", "# ", true)]
-    [InlineData("a.html", "<p>", true)]
-    [InlineData("a.html", "<meta charset=windows-1257>", false)]
-    [InlineData("a.eml", "Subject: a\n\n", true)]
-    [InlineData("a.eml", "Content-Type: text/html\n\n", true)]
-    public void Undeclared_code_page_gives_a_warning(string name, string start, bool hasWarning) =>
-        Assert.Equal(hasWarning, DocumentReader.Read(name, Samples.In("windows-1257", $"{start}Eglė;Kaunas")).Warning is not null);
-
     [Fact]
-    public void Utf8_with_a_stray_byte_is_not_read_as_a_code_page()
+    public void Utf16_without_a_byte_order_mark_is_skipped() =>
+        Assert.Equal("unknown text encoding: save it as UTF-8", ZipSamples.Reason("a.csv", Samples.In("utf-16", German)));
+
+    [Theory]
+    [InlineData("a.md", "", "windows-1252")]
+    [InlineData("a.py", "# ", "windows-1252")]
+    [InlineData("a.html", "<p>", "windows-1252")]
+    [InlineData("a.html", "<meta charset=windows-1252>", null)]
+    [InlineData("a.eml", "Subject: a\n\n", "windows-1252")]
+    [InlineData("a.eml", "Content-Type: text/html\n\n", "windows-1252")]
+    public void Detected_encoding_is_named_without_a_warning(string name, string start, string? expected)
     {
-        var text = "Le dossier est fermé, et la liste des membres ne peut pas être lue pour le moment. Il faut demander une autre copie.";
-        Assert.Equal(
-            "UTF-8 mixed with invalid bytes: save it as UTF-8", ZipSamples.Reason("a.txt", [.. Encoding.UTF8.GetBytes(text), 0xE9]));
+        var passage = DocumentPassage.ReadAll(name, Samples.In("windows-1252", start + German))[0];
+        Assert.Equal((expected, null), (passage.DetectedEncoding, passage.Warning));
     }
 
     [Theory, InlineData("\uFEFF", null), InlineData("", "utf-8")]

@@ -88,6 +88,7 @@ export function mountSources({ open, notify }) {
       render(files, all.filter(file => file.passages > 0), file => el('li', { class: file.isRemoved && 'removed' },
         id === '' || file.isRemoved ? el('span', { class: 'name' }, file.path)
           : el('button', { class: 'link name', type: 'button', onclick: () => open({ source: id, path: file.path }) }, file.path),
+        Boolean(file.detectedEncoding) && el('small', { class: 'encoding' }, `read as ${file.detectedEncoding}`),
         Boolean(file.warning) && el('small', { class: 'warning' }, file.warning),
         controls(file)));
       const groups = Map.groupBy(all.filter(file => file.skippedBecause), file => file.skippedBecause);
@@ -117,8 +118,9 @@ export function mountSources({ open, notify }) {
       if (present.length > 0) lastPaths = present.map(file => file.path);
       if (!isEditable && !isGone) listed.clear();
       listed.forEach(file => { file.isRemoved = true; });
-      for (const { path, passages, warning, skippedBecause } of present) {
-        listed.set(path, { path, passages, warning, skippedBecause, isFailure: failed.has(path) }); // A new file goes last.
+      for (const { path, passages, warning, detectedEncoding, skippedBecause } of present) {
+        // A new file goes last.
+        listed.set(path, { path, passages, warning, detectedEncoding, skippedBecause, isFailure: failed.has(path) });
       }
       const indexed = present.filter(file => file.passages > 0);
       const skipped = present.filter(file => file.skippedBecause);
