@@ -115,9 +115,10 @@ internal static partial class ExcelReader
         {
             var table = rows[start..end];
             var columns = Columns(table);
-            TableRows.AddTo(
-                document, [.. table.Select(r => new TableRow([.. columns.Select(c => r.Cells.GetValueOrDefault(c, ""))], r.Number))],
-                IsHeader(start) ? TableShape.NamedColumns : TableShape.Export);
+            var cells = table.ConvertAll(r => new TableRow([.. columns.Select(c => r.Cells.GetValueOrDefault(c, ""))], r.Number));
+            // A title may be bold too.
+            var isNamed = IsHeader(start) && (headerRows.Contains(rows[start].Number) || TableStart.Find(cells, first: 0).Row == 0);
+            TableRows.AddTo(document, cells, isNamed ? TableShape.NamedColumns : TableShape.Export);
         }
 
         // A bold row of totals has values, and no rows directly below it.

@@ -8,9 +8,6 @@ internal static class TableReader
     /// <summary>Every passage repeats the column names, so a longer header ends with an ellipsis.</summary>
     private const int HeaderCharsMax = 4_000;
 
-    /// <summary>The first candidate wins a tie, so the comma of "Rye;4,90" is a decimal mark.</summary>
-    private const string Separators = ";\t,|";
-
     public static DocumentView Read(string name, SourceText source)
     {
         var document = new DocumentBuilder(name, source);
@@ -27,25 +24,32 @@ internal static class TableReader
 
     private static List<TableRow> Rows(SourceText source)
     {
+        var dialect = TableDialect.Detect(source.Normalized);
         var isBroken = false;
         var options = new CsvReaderOptions
         {
-            SeparatorCandidates = Separators, HasHeader = false, SkipEmptyLines = false, TrimWhitespace = true, TrackLineNumbers = true,
+            Separator = dialect.Separator, HasHeader = false, SkipEmptyLines = false, TrimWhitespace = true, TrackLineNumbers = true,
             OnMalformedRecord = record => isBroken |= record.Reason == CsvMalformedReason.UnterminatedQuote,
         };
-        var rows = Read(source, options);
+        var rows = Read(source, dialect, options);
         // One quote that is never closed must not swallow the rest of the file.
-        return isBroken ? Read(source, options with { AllowLineBreaksInQuotes = false, OnMalformedRecord = null }) : rows;
+        return isBroken ? Read(source, dialect, options with { AllowLineBreaksInQuotes = false, OnMalformedRecord = null }) : rows;
     }
 
-    private static List<TableRow> Read(SourceText source, CsvReaderOptions options)
+    private static List<TableRow> Read(SourceText source, TableDialect dialect, CsvReaderOptions options)
     {
         var rows = new List<TableRow>();
         using var reader = CsvReader.FromText(source.Normalized, options);
         while (reader.Read())
         {
+            var line = (int)reader.LineNumber;
+            var cells = reader.Current.ToArray();
+            if (line <= dialect.Prose.Count && cells.Length > 1)
+            {
+                cells = [dialect.Prose[line - 1]];
+            }
             // Rows are cited as a spreadsheet numbers them: an empty line is a row, and a row may span several lines.
-            rows.Add(new TableRow(reader.Current.ToArray(), rows.Count + 1) { Offset = source.StartOf((int)reader.LineNumber) });
+            rows.Add(new TableRow(cells, rows.Count + 1) { Offset = source.StartOf(line) });
         }
         return rows;
     }

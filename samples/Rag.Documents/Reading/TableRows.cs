@@ -17,9 +17,15 @@ internal static partial class TableRows
     {
         var filled = rows.Where(r => r.Filled > 0).ToList();
         // In a sparse spreadsheet most rows may have a single cell.
-        var usual = Math.Max(UsualWidth(filled), shape == TableShape.NamedColumns && filled is [{ Filled: > 1 }, ..] ? 2 : 0);
+        var usual = Math.Max(UsualWidth(filled, shape), shape == TableShape.NamedColumns && filled is [{ Filled: > 1 }, ..] ? 2 : 0);
         var first = usual < 2 ? filled.Count : filled.FindIndex(r => r.Filled >= Math.Max(2, (int)Math.Round(usual * 0.7))
             || (shape == TableShape.NamedColumns && r.Cells.Length > 1 && string.IsNullOrWhiteSpace(r.Cells[0])));
+        var isUncertain = false;
+        if (shape == TableShape.Export && first < filled.Count)
+        {
+            (first, isUncertain) = TableStart.Find(filled, first);
+            usual = Math.Max(usual, UsualWidth(filled[first..], shape));
+        }
         for (var i = 0; i < first; i++)
         {
             // "Account | DE02…" is a label with its value, and to be found.
@@ -35,7 +41,7 @@ internal static partial class TableRows
             whole.ForEach(r => AddRow(document, [r.Cells.FirstOrDefault(c => !string.IsNullOrWhiteSpace(c)) ?? ""], r, skip: 1));
             return [];
         }
-        var header = whole.Count > 1 && (shape == TableShape.NamedColumns || IsHeader(whole[0], whole[1..], shape))
+        var header = whole.Count > 1 && !isUncertain && (shape == TableShape.NamedColumns || IsHeader(whole[0], whole[1..], shape))
             ? whole[0].Cells.Select(c => TidyText.Clean(c).Replace('\n', ' ')).ToArray()
             : [];
         var body = header.Length > 0 ? whole.Where(r => !r.Cells.SequenceEqual(whole[0].Cells)).ToList() : whole;
@@ -107,8 +113,12 @@ internal static partial class TableRows
         document.Add(isHeading ? TextBlockKind.Heading : TextBlockKind.Paragraph, text, isHeading ? 3 : 0, row.Page, row.Line);
     }
 
-    private static int UsualWidth(List<TableRow> rows) =>
-        rows.Count == 0 ? 0 : rows.Select(r => r.Filled).Order().ElementAt(rows.Count / 2);
+    private static int UsualWidth(List<TableRow> rows, TableShape shape)
+    {
+        // The title lines of an export may outnumber its rows.
+        var widths = rows.Select(r => r.Filled).SkipWhile(width => shape == TableShape.Export && width == 1).Order().ToList();
+        return widths.Count == 0 ? 0 : widths[widths.Count / 2];
+    }
 
     /// <summary>"Pilot | Ines Falk" is a label with its value, and no header of two columns.</summary>
     private static bool IsLabelled(List<TableRow> rows, TableShape shape) =>
@@ -141,7 +151,7 @@ internal static partial class TableRows
 
     private static string Last(TableRow row) => row.Cells.Last(c => !string.IsNullOrWhiteSpace(c)).Trim();
 
-    private static bool IsHeader(TableRow row, List<TableRow> below, TableShape shape)
+    public static bool IsHeader(TableRow row, List<TableRow> below, TableShape shape)
     {
         var cells = row.Cells.Where(c => !string.IsNullOrWhiteSpace(c)).Select(c => c.Trim()).ToList();
         var others = below.Where(r => !r.Cells.SequenceEqual(row.Cells)).ToList();
@@ -164,6 +174,10 @@ internal static partial class TableRows
         rows.Count(r => IsValue(r.Cells.ElementAtOrDefault(column))) * 2 >= rows.Count;
 
     public static bool IsValue(string? cell) => cell is not null && Value().IsMatch(cell.Trim());
+
+    /// <summary>Also what stands in place of a number: "free", "n/a", "5 pieces".</summary>
+    public static bool IsLikeValue(string cell) =>
+        IsValue(cell) || cell.Trim() is [>= '0' and <= '9', ..] or "n/a" or "N/A" or "NA" or "NULL" || LikeNumber().IsMatch(cell.Trim());
 
     // Numbers, prices, dates, times and mail addresses are data; a year may well head a column.
     [GeneratedRegex(@"^(?!(19|20)\d\d$)(?=.*\d)[\d\s.,:/%€$£+()*-]+(EUR|USD|GBP|CHF|Euro|Cent|Uhr|kg|g|m|cm|mm|l|h)?$|^\S+@\S+$")]

@@ -83,6 +83,14 @@ public sealed class ExcelTests
         Assert.Null(sheet.Warning);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void Title_of_several_cells_is_not_the_header(bool isBold)
+    {
+        var title = Row(1, "Stocktaking", "", "As of: May");
+        var rows = (isBold ? Bold(title) : title) + Row(3, "Item", "Stock", "Price") + Row(4, "Rye", "3", "49") + Row(5, "Bun", "7", "6");
+        Assert.EndsWith("Item: Bun; Stock: 7; Price: 6", DocumentReader.Read("a.xlsx", Workbook(rows)).CleanText, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Conditional_strike_gives_a_warning() => Assert.Equal(
         "cells that a conditional format strikes are read like any other",

@@ -47,15 +47,59 @@ public sealed class TableTests
     public void Exported_rows_keep_what_belongs_together(string text, string expected) =>
         Assert.Equal(expected.Split('|'), Texts("a.csv", text));
 
-    [Fact]
-    public void Title_lines_that_outvote_the_separator_are_reported_with_the_remedy()
+    [Theory]
+    [InlineData("Price list, spring 2027\nBakery Miller, High Street\n")]
+    [InlineData("Prices, spring\nMiller, baker\nHigh Street, York\nOpen daily, 7 to 5\nCash, cards\nNo dogs, please\n\n")]
+    [InlineData("Miller | Prices; spring\n1,234 items\n")]
+    [InlineData("Stocktaking~~As of: 31.12.2026\n~~\n")]
+    [InlineData("Stocktaking~31.12.2026\n")]
+    [InlineData("Customer:~Miller\nPeriod:~May\nShop:~York\nClerk:~Ida\nTill:~Front\n\n")]
+    [InlineData("Stocktaking~North store~Spring\n\n")]
+    [InlineData("Prices\n\nStocktaking~Spring\n\n")]
+    public void Title_lines_change_neither_the_separator_nor_the_header(string titles)
     {
-        const string Text = "Bäckerei Grün, Seeweg 4\nPreisliste, gültig ab 3. Mai\n"
-            + "Artikel;Gewicht;Preis\nRoggen;1000 g;4,90\nDinkel;750 g;5,20\nWeizen;500 g;3,20\n";
+        string[] tables = ["Item~Price\nRye~4#90\nTart~2#80\n", "Item~Stock~Price\nRye~3~4#90\nTart~12~2#80\nBun~7~0#60\n"];
+        foreach (var (separator, decimalMark) in new[] { (';', ','), ('\t', ','), (',', '.'), ('|', '.') })
+        {
+            foreach (var table in tables.Select(table => table.Replace('~', separator).Replace('#', decimalMark)))
+            {
+                var expected = Texts("a.csv", table).ToList();
+                Assert.EndsWith($"Price: 4{decimalMark}90", expected[0], StringComparison.Ordinal);
+                Assert.Equal(expected, Texts("a.csv", titles.Replace('~', separator) + table).TakeLast(expected.Count));
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("Phone list;;As of: May\n;;\nName;Town;Role\nAnn;Kiel;Chair\nBob;Husum;Clerk\n", "Name: Bob; Town: Husum; Role: Clerk")]
+    [InlineData("Balance;1.210,50\nLimit;500,00\n\nPayee;Text;Sum\nAnn;Rent;650,00\nBob;Gas;89,50\n", "Payee: Bob; Text: Gas; Sum: 89,50")]
+    [InlineData("Item;Weight;Price\n;kg;EUR\nRye;1;4,90\nTart;2;2,80\n", "Item: Tart; Weight: 2; Price: 2,80")]
+    [InlineData("Item;Price\n\nWater;free\nRye;4,90\nTart;2,80\n", "Item: Tart; Price: 2,80")]
+    [InlineData("Item;Price\n\nRye;4,90\nTart;2,80\n", "Item: Tart; Price: 2,80")]
+    [InlineData("Item;Price\nRye;4,90\nBun;0,60\n\nCake;on request\nTart;2,80\n", "Item: Tart; Price: 2,80")]
+    [InlineData("Item, Price\nRye, 4.90\nTart, 2.80\n", "Item: Tart; Price: 2.80")]
+    [InlineData("id,tags\n1,a;b\n2,c;d\n", "id: 2; tags: c;d")]
+    public void Header_is_found_among_rows_that_resemble_it(string text, string lastRow) =>
+        Assert.Equal(lastRow, Texts("a.csv", text).Last());
+
+    [Theory]
+    [InlineData("Stocktaking;;As of: 31.12.2026\n;;\nRye;3;4,90\nTart;12;2,80\n", "Tart; 12; 2,80")]
+    [InlineData("Stocktaking;North store\nItem;Price\nRye;4,90\nTart;2,80\n", "Tart; 2,80")]
+    [InlineData("Phone list;Rowing club\n\nName;Town\nAnn;Kiel\nBob;Husum\n", "Bob; Husum")]
+    public void Uncertain_header_gives_rows_without_column_names(string text, string lastRow)
+    {
+        Assert.Equal(lastRow, Texts("a.csv", text).Last());
+        Assert.Null(DocumentReader.Read("a.csv", Encoding.UTF8.GetBytes(text)).Columns);
+    }
+
+    [Fact]
+    public void Commas_that_outvote_the_separator_are_reported_with_the_remedy()
+    {
+        const string Text = "Holm, Marta;4,90\nFalk, Ines;5,20\n";
 
         Assert.Contains("sep=;", DocumentReader.Read("a.csv", Encoding.UTF8.GetBytes(Text)).Warning, StringComparison.Ordinal);
         Assert.Null(DocumentReader.Read("a.csv", Encoding.UTF8.GetBytes($"sep=;\n{Text}")).Warning);
-        Assert.Contains("Artikel: Roggen; Gewicht: 1000 g; Preis: 4,90", Texts("a.csv", $"sep=;\n{Text}"));
+        Assert.Contains("Holm, Marta; 4,90", Texts("a.csv", $"sep=;\n{Text}"));
     }
 
     [Theory]
