@@ -4,7 +4,7 @@ using MiniMilvus.Rag.Reading;
 namespace MiniMilvus.Rag;
 
 /// <summary>A few sentences of a document, short enough for an embedding model.</summary>
-/// <param name="Text">The text without markup. Each table row repeats its column names.</param>
+/// <param name="Text">The text without markup. Each table row repeats its column names, and hidden text reads "[hidden: …]".</param>
 /// <param name="Heading">The document's name and the enclosing headings: "Manual › Cleaning › Filter".</param>
 /// <param name="FirstPage">1-based, or null if the format has no pages.</param>
 /// <param name="LastPage">Differs from <paramref name="FirstPage"/> if the passage crosses a page break.</param>
@@ -21,7 +21,8 @@ public sealed record DocumentPassage(string Text, string Heading, int? FirstPage
         ArgumentException.ThrowIfNullOrWhiteSpace(fileName);
         ArgumentNullException.ThrowIfNull(content);
         var passages = Chunker.Cut(fileName, DocumentReader.Read(fileName, content)).Where(p => !string.IsNullOrWhiteSpace(p.CleanText))
-            .Select(p => new DocumentPassage(p.CleanText.Trim(), p.Heading, p.Units.Min(u => u.Page), p.Units.Max(u => u.Page), p.Warning)
+            .Select(p => new DocumentPassage(
+                p.LabelledText().Trim(), p.Heading, p.Units.Min(u => u.Page), p.Units.Max(u => u.Page), p.Warning)
             {
                 DetectedEncoding = p.DetectedEncoding,
             })

@@ -111,6 +111,17 @@ public sealed class ToolTests(LibraryServer server) : IClassFixture<LibraryServe
     }
 
     [Fact]
+    public async Task Hidden_text_stays_marked_in_the_store()
+    {
+        using var library = await OpenAsync(server.Write(_alias, ("n/a.html", "<p hidden>A berth was $4.</p><p>A berth is $9.</p>")));
+        var read = Json(await new ReadTool("a.html", 0, 0, 99).RunAsync(library, library.ScopeOf([]), default));
+        var hit = (await SearchAsync(library, "berth")).GetProperty("passages")[0];
+        Assert.All([read, hit], r => Assert.Equal("A berth was $4.", Assert.Single(r.GetProperty("hidden").EnumerateArray()).GetString()));
+        var document = await library.OpenAsync(library.Sources[0].Id, "a.html", default);
+        Assert.Equal([true, false], document!.Blocks.Select(block => block.IsHidden));
+    }
+
+    [Fact]
     public async Task Outdated_version_is_not_served_before_the_file_is_read_again()
     {
         var folder = server.Write(_alias, ("n/touched.md", "A boat."), ("n/secret.md", "A boat."));

@@ -26,6 +26,18 @@ public sealed class TalkTests(Browser browser)
             world => world.Library.Add("m", "manuals", null, ("manual.md", filler + PageWorld.Manual + "\n" + filler)));
     }
 
+    [Fact]
+    public Task Hidden_quote_is_labelled() => browser.RunAsync(
+        async world =>
+        {
+            await world.AskAndWaitAsync("How often do I clean the group?");
+            await Expect(world.Page.Locator(".quote .hidden-text")).ToHaveCountAsync(0);
+            world.Library.Amend = answer => answer with { Quotes = [answer.Quotes[0] with { IsHidden = true }] };
+            await world.AskAndWaitAsync("When do I clean the group?");
+            await Expect(world.Page.Locator(".quote .hidden-text")).ToHaveTextAsync("Hidden text");
+        },
+        world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
+
     /// <summary>The paragraphs are much taller than the height that the page assumes for text that is not rendered yet.</summary>
     [Fact]
     public Task Highlight_stays_in_view_for_successive_answers_from_a_long_document_and_after_a_kill()

@@ -27,8 +27,10 @@ public static partial class Chunker
         var heading = Trail(trail);
         var start = 0;
         var nextBlock = 0;
+        string?[]? visibleTrail = null;
         foreach (var (i, block) in document.Blocks.Index())
         {
+            EndHiddenSection(block);
             if (block.Kind == TextBlockKind.Heading)
             {
                 if (IsEmpty(document.Blocks, i))
@@ -46,7 +48,7 @@ public static partial class Chunker
                 heading = Trail(trail);
                 if (SaysSomething(text))
                 {
-                    Add(new Unit(block.Start, block.Length, block.Kind, block.Page, block.Line));
+                    Add(UnitOf(block));
                 }
                 continue;
             }
@@ -65,6 +67,22 @@ public static partial class Chunker
         })];
 
         bool HasText() => units.Exists(u => u.Kind != TextBlockKind.Heading);
+
+        // A hidden heading, such as that of a dialog, does not name the visible text after it.
+        void EndHiddenSection(TextBlock block)
+        {
+            if (block is { IsHidden: true, Kind: TextBlockKind.Heading })
+            {
+                visibleTrail ??= [.. trail];
+            }
+            else if (!block.IsHidden && visibleTrail is not null)
+            {
+                Close(block.Start);
+                trail = visibleTrail;
+                heading = Trail(trail);
+                visibleTrail = null;
+            }
+        }
 
         void Add(Unit unit)
         {
@@ -124,7 +142,7 @@ public static partial class Chunker
                 Close(block.Start);
             }
             heading = Trail(trail);
-            Add(new Unit(block.Start, block.Length, TextBlockKind.Paragraph, block.Page, block.Line));
+            Add(UnitOf(block) with { Kind = TextBlockKind.Paragraph });
         }
 
         void Close(int end)
@@ -143,7 +161,7 @@ public static partial class Chunker
             if (units.Count == 0)
             {
                 // A passage of headings alone must be quotable too.
-                units.AddRange(blocks.Take(UnitsMax).Select(b => new Unit(b.Start, b.Length, b.Kind, b.Page, b.Line)));
+                units.AddRange(blocks.Take(UnitsMax).Select(UnitOf));
             }
             var ownUnits = units.Select(u => u with { Start = u.Start - from });
             passages.Add(new Passage(passages.Count, heading, from, document.CleanText[from..end], [.. ownUnits], blocks));
@@ -172,6 +190,9 @@ public static partial class Chunker
     private static bool IsEmpty(ImmutableArray<TextBlock> blocks, int at) =>
         at + 1 == blocks.Length || (blocks[at + 1].Kind == TextBlockKind.Heading && blocks[at + 1].Level <= blocks[at].Level);
 
+    private static Unit UnitOf(TextBlock block) =>
+        new(block.Start, block.Length, block.Kind, block.Page, block.Line) { IsHidden = block.IsHidden };
+
     private static IEnumerable<Unit> Units(string text, TextBlock block)
     {
         var ranges = block.Kind switch
@@ -184,7 +205,7 @@ public static partial class Chunker
         foreach (var (start, length) in ranges.SelectMany(r => Shortened(text, r.Start, r.Length)))
         {
             (line, counted) = (line + text.AsSpan(counted, start - counted).Count('\n'), start);
-            yield return new Unit(start, length, block.Kind, block.Page, line);
+            yield return UnitOf(block) with { Start = start, Length = length, Line = line };
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Passages;
@@ -7,6 +8,9 @@ namespace MiniMilvus.Rag.Passages;
 /// <param name="Start">The offset in the passage's clean text.</param>
 public readonly record struct Unit(int Start, int Length, TextBlockKind Kind, int? Page, int? Line)
 {
+    /// <inheritdoc cref="TextBlock.IsHidden"/>
+    public bool IsHidden { get; init; }
+
     /// <summary>Neighboring units are not its context.</summary>
     public bool StandsAlone => Kind is TextBlockKind.TableRow or TextBlockKind.Code;
 }
@@ -59,6 +63,21 @@ public sealed record Passage(
     public int FirstTextUnit() => Units.TakeWhile(unit => unit.Kind == TextBlockKind.Heading).Count();
 
     public string TextOf(Unit unit) => CleanText.Substring(unit.Start, unit.Length).Replace('\n', ' ');
+
+    /// <summary>The hidden units, or null if there are none.</summary>
+    public IReadOnlyList<string>? HiddenSentences() =>
+        Units.Any(unit => unit.IsHidden) ? [.. Units.Where(unit => unit.IsHidden).Select(TextOf)] : null;
+
+    /// <summary>The clean text with each hidden unit as "[hidden: …]", for a reader that gets nothing but the text.</summary>
+    public string LabelledText()
+    {
+        var text = new StringBuilder(CleanText);
+        foreach (var unit in Units.Where(unit => unit.IsHidden).Reverse())
+        {
+            text.Insert(unit.Start + unit.Length, ']').Insert(unit.Start, "[hidden: ");
+        }
+        return text.ToString();
+    }
 
     private static string[] Words(string text) =>
         text.Split([' ', '\t', '\r', '\n', ';', '|', '*', '`', '"', '<', '>', '[', ']', '(', ')'], StringSplitOptions.RemoveEmptyEntries);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using MiniMilvus.Rag.Passages;
 
 namespace MiniMilvus.Rag.Reading;
 
@@ -35,12 +36,41 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
 
     public void StartAtLine(int line) => StartAt(source?.StartOf(line));
 
+    /// <summary>Text with <see cref="HiddenText"/> becomes two blocks: what is displayed, then the sentences with hidden parts.</summary>
     /// <param name="line">The 1-based line of the file, or row of the table.</param>
     public void Add(TextBlockKind kind, string text, int level = 0, int? page = null, int? line = null)
     {
         var origin = _origin ?? (line is null ? null : source?.StartOf(line.Value));
         _origin = null;
-        var clean = kind == TextBlockKind.Code ? TidyText.CleanCode(text) : TidyText.Clean(text);
+        var block = new TextBlock(kind, Start: 0, Length: 0, level, page, line);
+        var displayed = Clean(kind, HiddenText.Displayed(text));
+        AddBlock(block, displayed, origin);
+        if (!HiddenText.IsIn(text))
+        {
+            return;
+        }
+        var revealed = Clean(kind, HiddenText.Revealed(text));
+        if (displayed.Length == 0)
+        {
+            AddBlock(block with { IsHidden = true }, revealed, origin);
+        }
+        else if (revealed.Count(char.IsLetterOrDigit) > displayed.Count(char.IsLetterOrDigit))
+        {
+            // The visible heading remains the heading of its section.
+            var rest = kind == TextBlockKind.Heading ? block with { Kind = TextBlockKind.Paragraph, Level = 0 } : block;
+            var added = kind == TextBlockKind.Code ? revealed : string.Join(' ', SentencesOf(revealed).Except(SentencesOf(displayed)));
+            AddBlock(rest with { IsHidden = true }, added, origin);
+        }
+    }
+
+    private static string Clean(TextBlockKind kind, string text) =>
+        kind == TextBlockKind.Code ? TidyText.CleanCode(text) : TidyText.Clean(text);
+
+    private static IEnumerable<string> SentencesOf(string text) =>
+        Sentences.Split(text, 0, text.Length).Select(sentence => text.Substring(sentence.Start, sentence.Length));
+
+    private void AddBlock(TextBlock block, string clean, int? origin)
+    {
         if (clean.Length == 0)
         {
             return;
@@ -49,9 +79,9 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
         {
             throw new UnreadableFileException($"more than {CharsMax:N0} characters of text");
         }
-        if (kind == TextBlockKind.Heading && clean.Length > HeadingCharsMax)
+        if (block.Kind == TextBlockKind.Heading && clean.Length > HeadingCharsMax)
         {
-            (kind, level) = (TextBlockKind.Paragraph, 0);
+            block = block with { Kind = TextBlockKind.Paragraph, Level = 0 };
         }
         if (_text.Length > 0)
         {
@@ -61,9 +91,9 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
         {
             _anchors.Add(new Anchor(_text.Length, origin.Value));
         }
-        _blocks.Add(new TextBlock(kind, _text.Length, clean.Length, level, page, line));
+        _blocks.Add(block with { Start = _text.Length, Length = clean.Length });
         _text.Append(clean);
-        if (kind == TextBlockKind.Heading && level == 1)
+        if (block is { Kind: TextBlockKind.Heading, Level: 1, IsHidden: false })
         {
             _title ??= clean.Replace('\n', ' ');
         }
@@ -80,7 +110,8 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
         foreach (var block in inner.Blocks)
         {
             var level = block.Kind == TextBlockKind.Heading ? Math.Min(block.Level + levelsDown, 6) : block.Level;
-            Add(block.Kind, inner.CleanText.Substring(block.Start, block.Length), level);
+            var text = inner.CleanText.Substring(block.Start, block.Length);
+            Add(block.Kind, block.IsHidden ? HiddenText.Mark(text) : text, level);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Rag.Passages;
 
 namespace MiniMilvus.Rag.Reading;
 
@@ -26,6 +27,9 @@ public sealed record DocumentView(string Title, string Text, ImmutableArray<Text
     /// <summary>The column names of a CSV or TSV file, if it has a header.</summary>
     public IReadOnlyList<string>? Columns { get; init; }
 
+    /// <summary>The stored passages, if the view was assembled from them.</summary>
+    internal IReadOnlyList<Passage> Passages { get; init; } = [];
+
     /// <summary>Ascending in both offsets. Source text after an anchor at the end of the clean text gets its own passages.</summary>
     internal ImmutableArray<Anchor> Anchors { get; init; } = [];
 }
@@ -46,4 +50,8 @@ public enum TextBlockKind
 /// <param name="Level">1 to 6 for a heading.</param>
 /// <param name="Page">1-based, if the document has pages.</param>
 /// <param name="Line">The 1-based line or table row at which the block starts. Line breaks within a block are those of the file.</param>
-public readonly record struct TextBlock(TextBlockKind Kind, int Start, int Length, int Level = 0, int? Page = null, int? Line = null);
+public readonly record struct TextBlock(TextBlockKind Kind, int Start, int Length, int Level = 0, int? Page = null, int? Line = null)
+{
+    /// <summary>An attribute of an HTML element hides the text, or a part of it, until a script reveals it.</summary>
+    public bool IsHidden { get; init; }
+}

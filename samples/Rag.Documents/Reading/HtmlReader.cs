@@ -55,7 +55,7 @@ internal static partial class HtmlReader
                 switch (node)
                 {
                     case IText text:
-                        _text.Append(text.Data.ReplaceLineEndings(" "));
+                        _text.Append(HtmlSight.Marked(text, text.Data.ReplaceLineEndings(" ")));
                         break;
                     case IElement child when HtmlSight.IsOmitted(child):
                         break;
@@ -119,7 +119,7 @@ internal static partial class HtmlReader
                 && start <= _text.Length
                 && !_text.ToString(start, _text.Length - start).Contains(address, StringComparison.OrdinalIgnoreCase))
             {
-                _text.Append(" (").Append(address).Append(')');
+                _text.Append(HtmlSight.Marked(child, $" ({address})"));
             }
         }
 

@@ -29,6 +29,7 @@ internal static partial class MarkdownReader
             // Markdig rejects deep nesting and very large tables.
             return PlainTextReader.Read(name, source);
         }
+        MarkdownSight.FindHidden(blocks);
         var document = new DocumentBuilder(name, source);
         var yaml = blocks.OfType<YamlFrontMatterBlock>().FirstOrDefault()?.Lines.ToString() ?? "";
         var properties = FrontMatter.AddTo(document, yaml, line: 2);
@@ -55,11 +56,13 @@ internal static partial class MarkdownReader
                 document.AddHeading(Text(heading.Inline), heading.Level, line: line);
                 break;
             case HtmlBlock html:
-                HtmlReader.AddTo(document, html.Lines.ToString(), kind, line);
+                var hiding = MarkdownSight.IsHidden(html) ? "<div hidden>" : "";
+                HtmlReader.AddTo(document, hiding + html.Lines.ToString(), kind, line);
                 break;
             case CodeBlock code:
                 document.StartAtLine(line);
-                document.Add(TextBlockKind.Code, code.Lines.ToString(), line: code is FencedCodeBlock ? line + 1 : line);
+                var lines = MarkdownSight.Marked(code, code.Lines.ToString());
+                document.Add(TextBlockKind.Code, lines, line: code is FencedCodeBlock ? line + 1 : line);
                 break;
             case Table table:
                 var rows = table.OfType<Markdig.Extensions.Tables.TableRow>()
@@ -77,7 +80,7 @@ internal static partial class MarkdownReader
                     document.AddHeading(Text(inline), 6, line: line);
                     break;
                 }
-                document.Add(kind, number + Text(inline), line: line);
+                document.Add(kind, MarkdownSight.Marked(block, number) + Text(inline), line: line);
                 break;
             case ContainerBlock container:
                 var inner = container is ListItemBlock ? TextBlockKind.ListItem : kind;
@@ -121,19 +124,19 @@ internal static partial class MarkdownReader
         switch (inline)
         {
             case LiteralInline literal:
-                text.Append(literal.Content.AsSpan());
+                text.Append(MarkdownSight.Marked(literal, literal.Content.ToString()));
                 break;
             case CodeInline code:
-                text.Append(code.Content);
+                text.Append(MarkdownSight.Marked(code, code.Content));
                 break;
             case LineBreakInline:
                 text.Append('\n');
                 break;
             case HtmlEntityInline entity:
-                text.Append(entity.Transcoded.AsSpan());
+                text.Append(MarkdownSight.Marked(entity, entity.Transcoded.ToString()));
                 break;
             case AutolinkInline link:
-                text.Append(link.Url);
+                text.Append(MarkdownSight.Marked(link, link.Url));
                 break;
             case HtmlInline { Tag: var tag } when tag.StartsWith("<br", StringComparison.OrdinalIgnoreCase):
                 text.Append(' ');
@@ -145,7 +148,7 @@ internal static partial class MarkdownReader
                 // The asterisks of 2*3*4 are operators.
                 var isProduct = container is EmphasisInline { DelimiterChar: '*' } && start > 0 && char.IsDigit(text[^1]);
                 var mark = isProduct ? new string('*', ((EmphasisInline)container).DelimiterCount) : "";
-                text.Append(mark);
+                text.Append(MarkdownSight.Marked(container, mark));
                 foreach (var child in container)
                 {
                     Append(text, child);
@@ -157,11 +160,11 @@ internal static partial class MarkdownReader
                         text.Remove(tagEnd, inner.Length).Append(html == "</SUP" ? TidyText.Superscript(inner) : "");
                     }
                 }
-                text.Append(mark);
+                text.Append(MarkdownSight.Marked(container, mark));
                 if (container is LinkInline { Url: { } url } && ContactAddress.In(url) is { } address
                     && !text.ToString(start, text.Length - start).Contains(address, StringComparison.OrdinalIgnoreCase))
                 {
-                    text.Append(" (").Append(address).Append(')');
+                    text.Append(MarkdownSight.Marked(container, $" ({address})"));
                 }
                 break;
         }

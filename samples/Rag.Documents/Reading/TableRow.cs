@@ -6,7 +6,14 @@ internal sealed record TableRow(string[] Cells, int? Line = null, int? Page = nu
     /// <summary>The row's offset in the source text, if <see cref="Line"/> does not determine it.</summary>
     public int? Offset { get; init; }
 
+    /// <summary>The cells with the marks of <see cref="HiddenText"/>, or null if nothing is hidden.</summary>
+    public string[]? Marked { get; init; }
+
     public int Filled => Cells.Count(c => !string.IsNullOrWhiteSpace(c));
+
+    /// <summary>Moves the marks out of the cells, so that a table's structure does not depend on what is hidden.</summary>
+    public TableRow Unmarked() =>
+        Cells.Any(HiddenText.IsIn) ? this with { Cells = Array.ConvertAll(Cells, HiddenText.Revealed), Marked = Cells } : this;
 }
 
 /// <summary>What is known of a table before its rows are looked at.</summary>

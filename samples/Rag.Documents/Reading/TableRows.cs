@@ -15,7 +15,7 @@ internal static partial class TableRows
     /// <returns>The column names; empty if the table has no header.</returns>
     public static string[] AddTo(DocumentBuilder document, IReadOnlyList<TableRow> rows, TableShape shape = TableShape.Unknown)
     {
-        var filled = rows.Where(r => r.Filled > 0).ToList();
+        var filled = rows.Select(r => r.Unmarked()).Where(r => r.Filled > 0).ToList();
         // In a sparse spreadsheet most rows may have a single cell.
         var usual = Math.Max(UsualWidth(filled, shape), shape == TableShape.NamedColumns && filled is [{ Filled: > 1 }, ..] ? 2 : 0);
         var first = usual < 2 ? filled.Count : filled.FindIndex(r => r.Filled >= Math.Max(2, (int)Math.Round(usual * 0.7))
@@ -38,7 +38,7 @@ internal static partial class TableRows
         }
         if (shape == TableShape.NamedRows || (usual == 2 && IsLabelled(whole, shape)))
         {
-            whole.ForEach(r => AddRow(document, [r.Cells.FirstOrDefault(c => !string.IsNullOrWhiteSpace(c)) ?? ""], r, skip: 1));
+            whole.ForEach(r => AddRow(document, r, LabelledParts));
             return [];
         }
         var header = whole.Count > 1 && !isUncertain && (shape == TableShape.NamedColumns || IsHeader(whole[0], whole[1..], shape))
@@ -56,17 +56,29 @@ internal static partial class TableRows
             }
             else
             {
-                AddRow(document, header, row);
+                AddRow(document, row, cells => Parts(header, cells));
             }
         }
         return header;
     }
 
-    /// <summary>A long row becomes several, each of which begins with the row's first cell.</summary>
-    private static void AddRow(DocumentBuilder document, string[] header, TableRow row, int skip = 0)
+    /// <summary>A row with hidden text is added twice: as it is displayed, and whole.</summary>
+    private static void AddRow(DocumentBuilder document, TableRow row, Func<string[], IEnumerable<string>> partsOf)
     {
-        var cells = skip == 0 ? row.Cells : [.. row.Cells.Where(c => !string.IsNullOrWhiteSpace(c)).Skip(skip)];
-        var parts = Parts(header, cells).DefaultIfEmpty(header.FirstOrDefault() ?? "").ToList();
+        AddParts(document, row, [.. partsOf(Array.ConvertAll(row.Marked ?? row.Cells, HiddenText.Displayed))], isHidden: false);
+        if (row.Marked is not null)
+        {
+            AddParts(document, row, [.. partsOf(row.Cells)], isHidden: true);
+        }
+    }
+
+    /// <summary>A long row becomes several, each of which begins with the row's first cell.</summary>
+    private static void AddParts(DocumentBuilder document, TableRow row, List<string> parts, bool isHidden)
+    {
+        if (parts.Count == 0)
+        {
+            return;
+        }
         var name = NameOf(parts);
         var text = "";
         document.StartAt(row.Offset);
@@ -74,12 +86,14 @@ internal static partial class TableRows
         {
             if (text.Length > name.Length && text.Length + part.Length > RowCharsMax)
             {
-                document.Add(TextBlockKind.TableRow, text, page: row.Page, line: row.Line);
+                Flush();
                 text = name;
             }
             text = text.Length == 0 ? part : $"{text}; {part}";
         }
-        document.Add(TextBlockKind.TableRow, text, page: row.Page, line: row.Line);
+        Flush();
+
+        void Flush() => document.Add(TextBlockKind.TableRow, isHidden ? HiddenText.Mark(text) : text, page: row.Page, line: row.Line);
     }
 
     /// <summary>Its first cells, for the first alone may be a number.</summary>
@@ -93,6 +107,12 @@ internal static partial class TableRows
         }
         return name.Length <= RowNameCharsMax ? name : "";
     }
+
+    /// <summary>The first filled cell names the second.</summary>
+    private static IEnumerable<string> LabelledParts(string[] cells) =>
+        Array.FindAll(cells, c => !string.IsNullOrWhiteSpace(c)) is [var label, .. var values]
+            ? Parts([label], values).DefaultIfEmpty(label)
+            : [];
 
     private static IEnumerable<string> Parts(string[] header, string[] cells)
     {
@@ -108,7 +128,7 @@ internal static partial class TableRows
 
     private static void AddAlone(DocumentBuilder document, TableRow row, bool isHeading)
     {
-        var text = string.Join(' ', row.Cells.Where(c => !string.IsNullOrWhiteSpace(c)));
+        var text = string.Join(' ', (row.Marked ?? row.Cells).Where(c => !string.IsNullOrWhiteSpace(c)));
         document.StartAt(row.Offset);
         document.Add(isHeading ? TextBlockKind.Heading : TextBlockKind.Paragraph, text, isHeading ? 3 : 0, row.Page, row.Line);
     }

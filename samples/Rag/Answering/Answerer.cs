@@ -181,6 +181,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var (scoring, confidenceMin) = (question.Scoring, threshold ?? Scoring.DefaultThreshold);
         var related = ranking.Take(Ranker.RerankedMax)
             .Where(c => scoring.IsRelated(c.Signals) || scoring.ConfidenceOf(c.Signals) >= confidenceMin).ToList();
+        PreferVisible(related, c => scoring.IsRelatedAlone(c.Signals) || scoring.ConfidenceOf(c.Signals) >= confidenceMin);
         var best = related.FirstOrDefault(ranking[0]);
         // The weights are fitted within one language. Across languages, a shared name is enough to score well.
         var isForeign = LanguageDetector.Differ(question.Text, best.Passage.Passage.CleanText);
@@ -203,6 +204,17 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         {
             throw MiniMilvusException.Invalid(string.Create(
                 CultureInfo.InvariantCulture, $"The question has {text.Length:N0} characters; the limit is {QuestionCharsMax:N0}."));
+        }
+    }
+
+    /// <summary>If the best sentence is hidden, moves the best visible one that may answer ahead of it.</summary>
+    private static void PreferVisible(List<Candidate> ranking, Func<Candidate, bool> mayAnswer)
+    {
+        if (ranking is [var best, ..] && QuoteRange.Around(best).IsHidden
+            && ranking.Find(c => mayAnswer(c) && !QuoteRange.Around(c).IsHidden) is { } visible)
+        {
+            ranking.Remove(visible);
+            ranking.Insert(0, visible);
         }
     }
 
@@ -229,6 +241,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
                 chosen[other] = chosen[other].With(range);
             }
         }
-        return chosen.Select((c, i) => c.ToQuote(i + 1));
+        // After a visible first quote, the hidden ones come last.
+        return chosen.OrderBy(c => c.IsHidden && !chosen[0].IsHidden).Select((c, i) => c.ToQuote(i + 1));
     }
 }

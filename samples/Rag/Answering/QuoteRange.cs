@@ -29,6 +29,8 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
 
     public string Text => Passage.Passage.CleanText.Substring(Start, Length).Replace('\n', ' ');
 
+    public bool IsHidden => Units[First..(Last + 1)].Any(unit => unit.IsHidden);
+
     public static QuoteRange Around(Candidate candidate)
     {
         var passage = candidate.Passage.Passage;
@@ -75,7 +77,7 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
         {
             last++;
         }
-        return new QuoteRange(candidate.Passage, first, candidate.Unit, last);
+        return new QuoteRange(candidate.Passage, first, candidate.Unit, last).WithoutMixing(needsNext: asks || candidate.IsEcho);
 
         bool IsItem(int unit) => passage.Units.ElementAtOrDefault(unit).Kind == TextBlockKind.ListItem;
 
@@ -95,6 +97,23 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
             && passage.Blocks.Any(b => b.Kind == TextBlockKind.ListItem && b.Start == passage.CleanStart + passage.Units[below].Start);
     }
 
+    /// <summary>Ends the range where visible and hidden text meet.</summary>
+    /// <param name="needsNext">The best unit is a question or a title. It keeps its answer, which a click may reveal.</param>
+    private QuoteRange WithoutMixing(bool needsNext)
+    {
+        var first = Best;
+        while (first > First && Units[first - 1].IsHidden == Units[first].IsHidden)
+        {
+            first--;
+        }
+        var last = needsNext ? Math.Min(Best + 1, Last) : Best;
+        while (last < Last && Units[last + 1].IsHidden == Units[last].IsHidden)
+        {
+            last++;
+        }
+        return this with { First = first, Last = last };
+    }
+
     public bool Contains(Candidate candidate) =>
         candidate.Passage.Id == Passage.Id && candidate.Unit >= First && candidate.Unit <= Last;
 
@@ -109,6 +128,7 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
     {
         Items = [.. Passage.Passage.Blocks.Where(b => b.Kind == TextBlockKind.ListItem)
             .Select(b => b.Start - Passage.Passage.CleanStart - Start).Where(at => at >= 0 && at < Length)],
+        IsHidden = IsHidden,
     };
 
     private static string PlaceOf(Unit unit) => unit switch

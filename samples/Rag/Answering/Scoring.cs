@@ -36,4 +36,8 @@ internal sealed record Scoring(Signals Ranking, Signals Confidence, double Bias,
     /// <summary>Whether the sentence is about the question's subject, even if it does not answer it.</summary>
     public bool IsRelated(Signals best) =>
         Math.Max(best.Similarity, best.PassageSimilarity) >= RelatedSimilarityMin || best.PassageWords >= RelatedWordsMin;
+
+    /// <summary>Like <see cref="IsRelated"/>, but the other sentences of the passage do not count.</summary>
+    public bool IsRelatedAlone(Signals sentence) =>
+        sentence.Similarity >= RelatedSimilarityMin || sentence.SentenceWords >= RelatedWordsMin;
 }

@@ -328,7 +328,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
             Path.GetFileName(path), string.Concat(passages.Select(p => p.Text)), [.. passages.SelectMany(p => p.Blocks)])
         {
             CleanText = string.Concat(passages.Select(p => p.CleanText)), IsVerbatim = passages[0].Line is not null,
-            Warning = passages[0].Warning, DetectedEncoding = passages[0].DetectedEncoding,
+            Warning = passages[0].Warning, DetectedEncoding = passages[0].DetectedEncoding, Passages = passages,
         };
     }
 

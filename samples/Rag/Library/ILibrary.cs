@@ -186,6 +186,9 @@ internal sealed record Quote(int Number, string Source, string Path, string Head
 {
     /// <summary>The offsets in <see cref="Text"/> at which list items begin.</summary>
     public ImmutableArray<int> Items { get; init; } = [];
+
+    /// <summary>The quote contains text that its document does not display.</summary>
+    public bool IsHidden { get; init; }
 }
 
 internal readonly record struct AnswerTiming(TimeSpan Embedding, TimeSpan Searching, TimeSpan Answering);

@@ -47,6 +47,7 @@ internal sealed class McpTools(SharedStore store, IReadOnlyList<string> folders,
 
     [Description("Searches the user's documents by meaning and by keywords. Returns passages, best first, with file and line or page. "
         + "Each has a score from 0 to 1: from 0.5 it matches well, and below 0.3 it is probably unrelated. "
+        + "hidden lists the sentences that the page does not display; prefer the others. "
         + "While indexingComplete is false, results may be missing or outdated.")]
     private Task<CallToolResult> SearchAsync(
         [Description("A question or keywords.")] string query, [Description("Passages to return, 1 to 100.")] int limit = 10,

@@ -36,11 +36,13 @@ internal sealed record ReadTool(string File, int Offset, int Before, int After, 
         var (start, end) = Line is null && Lines is null ? RangeAroundOffset(text)
             : document.IsVerbatim ? RangeOfLines(text)
             : throw MiniMilvusException.Invalid($"{File} is not a plain-text file, so it has no lines. Pass offset instead.");
+        var hidden = document.Passages.Where(p => p.Start < end && p.Start + p.Text.Length > start)
+            .SelectMany(p => p.HiddenSentences() ?? []).ToList();
         return new
         {
             File = file.Name, Offset = start, NextOffset = end < text.Length ? end : (int?)null,
             Line = document.IsVerbatim ? LineAt(text, start) : (int?)null, Text = text[start..end], document.Warning,
-            document.DetectedEncoding,
+            document.DetectedEncoding, Hidden = hidden.Count > 0 ? hidden : null,
         };
     }
 

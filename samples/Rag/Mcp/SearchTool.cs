@@ -12,7 +12,7 @@ internal sealed record SearchTool(string Query, int Limit, bool Exact, FileFilte
 
     private sealed record Hit(
         string? File, int? Line, int? Page, string Heading, int Offset, string Text, double Score, IReadOnlyList<string>? Columns,
-        string? Warning, string? DetectedEncoding);
+        string? Warning, string? DetectedEncoding, IReadOnlyList<string>? Hidden);
 
     public async Task<object> RunAsync(DocumentLibrary library, Scope scope, CancellationToken ct)
     {
@@ -39,7 +39,7 @@ internal sealed record SearchTool(string Query, int Limit, bool Exact, FileFilte
         Hit Ranked(StoredPassage hit) => new(
             FileNames.Of(sources, hit.Source, hit.Path), hit.Passage.Line ?? hit.Passage.Units.FirstOrDefault().Line,
             hit.Passage.Units.FirstOrDefault().Page, hit.Passage.Heading, hit.Passage.Start, hit.Passage.Text, ScoreOf(hit),
-            hit.Passage.Columns, hit.Passage.Warning, hit.Passage.DetectedEncoding);
+            hit.Passage.Columns, hit.Passage.Warning, hit.Passage.DetectedEncoding, hit.Passage.HiddenSentences());
 
         IEnumerable<Hit> MatchingLines(IReadOnlyList<StoredPassage> file)
         {
@@ -54,7 +54,7 @@ internal sealed record SearchTool(string Query, int Limit, bool Exact, FileFilte
                 var line = passage.Line is null ? unit.Line : ReadTool.LineAt(text, start);
                 yield return new(
                     FileNames.Of(sources, file[0].Source, file[0].Path), line, unit.Page, passage.Heading, start, text[start..end], 1,
-                    passage.Columns, passage.Warning, passage.DetectedEncoding);
+                    passage.Columns, passage.Warning, passage.DetectedEncoding, passage.HiddenSentences());
             }
         }
     }

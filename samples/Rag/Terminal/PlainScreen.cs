@@ -69,7 +69,7 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
         }
         foreach (var quote in answer.Quotes)
         {
-            output.WriteLine($"{label}: \"{quote.Text}\" [{quote.Number}]");
+            output.WriteLine($"{label}: {Wording.LabelOf(quote)}\"{quote.Text}\" [{quote.Number}]");
         }
         foreach (var quote in Wording.SourcesOf(answer))
         {
@@ -77,7 +77,7 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
         }
         if (answer.Nearest is { } nearest)
         {
-            output.WriteLine($"   nearest: \"{nearest.Text}\"  {Wording.PlaceOf(nearest)}");
+            output.WriteLine($"   nearest: {Wording.LabelOf(nearest)}\"{nearest.Text}\"  {Wording.PlaceOf(nearest)}");
         }
         if (Wording.NoticeOf(answer) is { } notice)
         {

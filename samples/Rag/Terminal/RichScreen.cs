@@ -97,7 +97,7 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
         foreach (var quote in answer.Quotes)
         {
             body.Append(body.Length > 0 ? "\n\n" : "")
-                .Append("[grey50]❝[/] ")
+                .Append(Wording.LabelOf(quote)).Append("[grey50]❝[/] ")
                 .Append(string.Join("\n  ", Wording.LinesOf(quote).Select(l => Highlighted(question, l)))).Append(" [grey50]❞[/] ")
                 .Append(CultureInfo.InvariantCulture, $"[aqua][[{quote.Number}]][/]");
         }
@@ -111,7 +111,8 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
         if (answer.Nearest is { } nearest)
         {
             var place = Markup.Escape(Wording.PlaceOf(nearest));
-            console.MarkupLine($"  [grey62]nearest:[/] {Highlighted(question, nearest.Text)}  [grey62]{place}[/]");
+            var text = Wording.LabelOf(nearest) + Highlighted(question, nearest.Text);
+            console.MarkupLine($"  [grey62]nearest:[/] {text}  [grey62]{place}[/]");
         }
         if (Wording.NoticeOf(answer) is { } notice)
         {

@@ -15,6 +15,9 @@ internal static class Wording
     public static string PlaceOf(Quote quote) =>
         quote.Source.Length == 0 ? "typed in" : string.Join(", ", new[] { quote.Path, quote.Place }.Where(p => p.Length > 0));
 
+    /// <summary>Precedes the text of a quote.</summary>
+    public static string LabelOf(Quote quote) => quote.IsHidden ? "(hidden text) " : "";
+
     /// <summary>The quotes, and the other passages that the written answer cites.</summary>
     public static IEnumerable<Quote> SourcesOf(Answer answer) => answer.Quotes.UnionBy(
         (answer.Context?.Passages ?? []).IntersectBy(WrittenText.CitationsIn(answer.Written ?? ""), p => p.Number), q => q.Number);

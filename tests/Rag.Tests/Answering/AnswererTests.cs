@@ -4,6 +4,7 @@ using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
+using MiniMilvus.Rag.Terminal;
 using MiniMilvus.Rag.Tests.Support;
 
 namespace MiniMilvus.Rag.Tests.Answering;
@@ -64,8 +65,36 @@ public sealed class AnswererTests
         Assert.True(Compose(question.Text, threshold: null, [.. WordMatch.Measure(question, found)]).IsUnsure);
     }
 
-    private static StoredPassage Stored(string text) =>
-        new("1", "s", "a.txt", Chunker.Cut("a.txt", DocumentReader.Read("a.txt", Encoding.UTF8.GetBytes(text))).Single(), 1);
+    [Theory]
+    [InlineData(0.5, "We charge 9 euros.", "(hidden text) Delivery costs 4 euros.")]
+    [InlineData(0.1, "(hidden text) Delivery costs 4 euros.")]
+    public void Hidden_sentence_leads_only_if_no_visible_one_may_answer(double similarity, params string[] expected)
+    {
+        var page = Stored("<p hidden>Delivery costs 4 euros.</p><p>We charge 9 euros.</p>", "a.html");
+        var answer = Compose(
+            "How much is delivery?", threshold: null, new Candidate(page, 0, new Signals(0.9, 0.8), Score: 20),
+            new Candidate(page, 1, new Signals(similarity, 0.8)));
+        Assert.Equal(expected, answer.Quotes.Select(q => Wording.LabelOf(q) + q.Text));
+    }
+
+    [Fact]
+    public void Hidden_runner_up_follows_all_visible_quotes()
+    {
+        var page = Stored("<p>We charge 9 euros.</p><p hidden>We charged 4 euros.</p><p>Express is 15 euros.</p>", "a.html");
+        var answer = Compose("How much is delivery?", threshold: 0, new Candidate(page, 0), new Candidate(page, 1), new Candidate(page, 2));
+        Assert.Equal(["We charge 9 euros.", "Express is 15 euros.", "We charged 4 euros."], answer.Quotes.Select(q => q.Text));
+    }
+
+    [Fact]
+    public void Visible_question_is_quoted_with_its_hidden_answer()
+    {
+        var page = Stored("<p>How do I cancel?</p><p hidden>Write to us.</p><p>We sell tea.</p>", "a.html");
+        var quote = Assert.Single(Compose("Can I cancel?", threshold: 0, new Candidate(page, 0)).Quotes);
+        Assert.Equal(("How do I cancel? Write to us.", true), (quote.Text, quote.IsHidden));
+    }
+
+    private static StoredPassage Stored(string text, string name = "a.txt") =>
+        new("1", "s", name, Chunker.Cut(name, DocumentReader.Read(name, Encoding.UTF8.GetBytes(text))).Single(), 1);
 
     private static Answer Compose(string question, double? threshold, params Candidate[] ranking)
     {

@@ -17,6 +17,16 @@ public sealed class PromptTests
     }
 
     [Fact]
+    public void Hidden_sentence_is_labelled()
+    {
+        var passage = CarryOver.Note("It was four. It is nine.");
+        passage = passage with { Units = [passage.Units[0] with { IsHidden = true }, passage.Units[1]] };
+        var prompt = new Prompt("How much?", [], [], 4_096);
+        prompt.Add([new StoredPassage("1#000000", "s", "offer.eml", passage, 1)], Sample.None, Sample.None);
+        Assert.Contains("\n[hidden: It was four.] It is nine.\n", TextOf(prompt), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Long_list_of_files_is_counted_and_shortened()
     {
         var text = TextOf(new Prompt("Which?", [], [.. Enumerable.Range(0, 900).Select(i => new DocumentId("s", $"{i}.md"))], 4_096));

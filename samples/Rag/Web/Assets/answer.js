@@ -26,7 +26,7 @@ export function answerBody(answer, open) {
     () => el('strong', {}, written(piece)), () => el('strong', {}, written(piece)), () => el('em', {}, cited(piece)),
   ][i % 6]());
 
-  const quoted = quote => el('div', { class: 'quote' }, heading(quote), sentences(quote), cite(quote));
+  const quoted = quote => el('div', { class: 'quote' }, heading(quote), quote.isHidden && hiddenLabel(), sentences(quote), cite(quote));
 
   const unknown = ({ nearest }) => [
     el('p', { class: 'unknown' }, nearest ? 'I don’t know. The closest match:' : 'I don’t know. The ticked sources contain no close match.'),
@@ -37,6 +37,10 @@ export function answerBody(answer, open) {
   return el('div', { class: answer.isKnown && !answer.isUnsure ? 'answer' : 'answer muted' },
     answer.isUnsure && el('p', { class: 'unsure' }, el('strong', {}, 'Unsure'), ' This is the best match, but it may not answer your question.'),
     answer.isKnown ? answer.quotes.map(quoted) : unknown(answer));
+}
+
+export function hiddenLabel() {
+  return el('small', { class: 'hidden-text', title: 'The document contains this text, but does not display it when it opens.' }, 'Hidden text');
 }
 
 export function promptOf({ context }) {

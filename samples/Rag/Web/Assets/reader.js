@@ -1,3 +1,4 @@
+import { hiddenLabel } from './answer.js';
 import { get } from './api.js';
 import { byId, el } from './dom.js';
 
@@ -90,7 +91,7 @@ function parts({ text, blocks }, start, length) {
     if (index % BLOCKS_A_PART === 0) result.push(el('div', { class: 'part' }));
     const part = result.at(-1);
     if (block.page !== null && block.page !== page) part.append(el('p', { class: 'page' }, `page ${page = block.page}`));
-    part.append(element(block, marked(text, block, start, start + length)));
+    part.append(element(block, [block.isHidden && hiddenLabel(), marked(text, block, start, start + length)]));
   });
   return result;
 }
