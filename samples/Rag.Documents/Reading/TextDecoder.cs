@@ -49,7 +49,9 @@ internal static partial class TextDecoder
 
     private static SourceText DecodeAs(byte[] bytes, Encoding encoding, string? detected = null)
     {
-        var text = Read(bytes, encoding);
+        // By default, a code page replaces an invalid byte with a question mark.
+        var replacement = new DecoderReplacementFallback("\uFFFD");
+        var text = Read(bytes, Encoding.GetEncoding(encoding.CodePage, encoding.EncoderFallback, replacement));
         var warning = text.Contains('\uFFFD', StringComparison.Ordinal) ? InvalidBytes : null;
         return new(text) { Warning = warning, DetectedEncoding = detected };
     }
@@ -57,7 +59,7 @@ internal static partial class TextDecoder
     private static SourceText Detect(byte[] bytes)
     {
         // The classic Mac code pages are obsolete, and outscore Windows-1252 on English with curly apostrophes.
-        var best = CharsetDetector.DetectFromBytes(bytes).Details?
+        var best = CharsetDetector.DetectFromBytes(WithoutAmounts(bytes)).Details?
             .Where(candidate => candidate.Encoding is { } known && !known.WebName.Contains("mac", StringComparison.Ordinal))
             .MaxBy(candidate => candidate.Confidence) ?? throw new UnreadableFileException(UnknownEncoding);
         if (best.HasBOM)
@@ -66,6 +68,27 @@ internal static partial class TextDecoder
         }
         var encoding = AsInBrowsers(best.Encoding);
         return DecodeAs(bytes, encoding, encoding.WebName);
+    }
+
+    /// <summary>
+    /// Replaces each digit after a non-ASCII byte by a space. The detector takes "£25" for the start of a four-byte character, and then
+    /// has no other candidate than GB18030. Real characters of that kind, which start below 0x96, are kept.
+    /// </summary>
+    private static byte[] WithoutAmounts(byte[] bytes)
+    {
+        var sample = bytes.ToArray();
+        for (var i = 0; i < sample.Length; i++)
+        {
+            if (sample.AsSpan(i) is [> 0x80 and < 0x96, >= (byte)'0' and <= (byte)'9', > 0x80, >= (byte)'0' and <= (byte)'9', ..])
+            {
+                i += 3;
+            }
+            else if (sample.AsSpan(i) is [>= 0x80, >= (byte)'0' and <= (byte)'9', ..])
+            {
+                sample[i + 1] = (byte)' ';
+            }
+        }
+        return sample;
     }
 
     /// <returns>Null if the name is missing or unknown.</returns>

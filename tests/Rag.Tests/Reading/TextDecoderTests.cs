@@ -33,6 +33,8 @@ public sealed class TextDecoderTests
     [InlineData("windows-1252", "The annual fee is £45 for adults. Please pay by the end of March.")]
     [InlineData("windows-1252", "Keep the cellar at 12 °C. A new thermostat costs 80 €.")]
     [InlineData("windows-1252", "We’re closed on Monday, and we don’t deliver. It’s the owner’s day off.")]
+    [InlineData("windows-1252", "Tickets cost £5–6 and we don’t refund.")]
+    [InlineData("gb18030", "会议在星期二七点开始😀。地下室的钥匙在入口旁边，请不要忘记带上您的证件。")]
     public void Legacy_encoding_is_detected(string encoding, string text) =>
         Assert.Equal(text, TextDecoder.Decode(Samples.In(encoding, text)));
 
@@ -75,6 +77,10 @@ public sealed class TextDecoderTests
         var source = TextDecoder.DecodeVerbatim([.. Encoding.UTF8.GetBytes($"{mark}José: 5 €"), 0xE9, 0x21], declared);
         Assert.Equal(("José: 5 €\uFFFD!", "some bytes could not be decoded and appear as U+FFFD"), (source.Verbatim, source.Warning));
     }
+
+    [Fact]
+    public void Invalid_byte_in_a_code_page_gives_a_warning() =>
+        Assert.NotNull(TextDecoder.DecodeVerbatim([.. Samples.In("shift_jis", "会議"), 0x81, 0x20], "shift_jis").Warning);
 
     [Fact]
     public void Colours_of_a_terminal_and_a_stray_control_character_do_not_make_a_log_binary() =>

@@ -40,7 +40,7 @@ export function answerBody(answer, open) {
 }
 
 export function hiddenLabel() {
-  return el('small', { class: 'hidden-text', title: 'The document contains this text, but does not display it when it opens.' }, 'Hidden text');
+  return el('small', { class: 'hidden-text', title: 'The document does not display this text when it opens.' }, 'Hidden text');
 }
 
 export function promptOf({ context }) {
