@@ -1,25 +1,24 @@
 using System.Text.RegularExpressions;
-using CsvHelper;
 
 namespace MiniMilvus.Rag.Reading;
 
 /// <summary>
-/// The separator of a CSV file, and the lines of prose above its table. CsvHelper detects the separator by a vote of the lines, so it
-/// must see only the table:
+/// The separator of a CSV file, and the lines of prose above its table. CsvHelper's detection lets every line vote, so titles and
+/// decimal commas together outvote the table. Here only consecutive lines count, and a character that may be punctuation counts little:
 /// <code>
-/// Price list, spring     prose: a space follows the comma
-/// Total;12,50            fewer separators than the table
-/// Item;Weight;Price      the vote starts here
-/// Rye;1000 g;4,90
+///                        ,  ;
+/// Price list, spring     1
+/// Miller, High Street    1
+/// Item;Price                4      the header ends the run of commas
+/// Rye;4,90               1  4
 /// </code>
 /// </summary>
 /// <param name="Separator">Null if the file names it in a first line such as "sep=;", which CsvHelper applies.</param>
 /// <param name="Prose">The first lines of the file, in which the separator is only punctuation.</param>
 internal sealed partial record TableDialect(char? Separator, IReadOnlyList<string> Prose)
 {
-    private const int SampleLines = 64;
-
-    /// <summary>The first candidate wins a tie, so the comma of "Rye;4,90" is a decimal mark.</summary>
+    private const int SampleChars = 64 * 1024;
+    private const int SeparatorWeight = 4;
     private const string Candidates = ";\t,|";
 
     public static TableDialect Detect(string text)
@@ -28,32 +27,47 @@ internal sealed partial record TableDialect(char? Separator, IReadOnlyList<strin
         {
             return new(Separator: null, Prose: []);
         }
-        var lines = text.Split('\n', SampleLines + 1).Take(SampleLines).ToList();
-        var options = new CsvReaderOptions { SeparatorCandidates = Candidates, HasHeader = false, SkipLines = FirstTableLine(lines) };
-        using var reader = CsvReader.FromText(text, options);
-        return new(reader.Separator, ProseAbove(lines, reader.Separator));
+        var sample = text[..Math.Min(text.Length, SampleChars)];
+        var lines = QuotedCell().Replace(sample, "x").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var separator = Candidates.MaxBy(candidate => (BestRun(lines, candidate), lines.Sum(line => line.AsSpan().Count(candidate))));
+        return new(separator, ProseAbove(sample.Split('\n'), separator));
     }
 
-    /// <summary>The index of the first line that has at least the usual number of separators.</summary>
-    private static int FirstTableLine(List<string> lines)
+    private static int BestRun(string[] lines, char candidate)
     {
-        var counts = lines.ConvertAll(line => LikelySeparator().Count(line));
-        var usual = counts.Where(count => count > 0).Order().ToList();
-        return usual.Count == 0 ? 0 : counts.FindIndex(count => count >= usual[usual.Count / 2]);
+        var best = 0;
+        var run = 0;
+        foreach (var line in lines)
+        {
+            if (!line.Contains(candidate, StringComparison.Ordinal))
+            {
+                run = 0;
+                continue;
+            }
+            var withoutPunctuation = DecimalComma().Replace(Punctuation().Replace(line, ""), "");
+            run += withoutPunctuation.Contains(candidate, StringComparison.Ordinal) ? SeparatorWeight : 1;
+            best = Math.Max(best, run);
+        }
+        return best;
     }
 
-    private static List<string> ProseAbove(List<string> lines, char separator)
+    private static string[] ProseAbove(string[] lines, char separator)
     {
-        var prose = lines.TakeWhile(line => !LikelySeparator().Matches(line).Any(match => match.Value[0] == separator)).ToList();
+        var count = lines.TakeWhile(line => !IsSeparated(line)).Count();
         // If the table has spaces after its separators too, they do not identify prose.
-        var isTight = lines.Skip(prose.Count).Where(line => line.Length > 0).Take(2).Count(line => HasTight(line, separator)) == 2;
-        return isTight ? prose : [];
+        var isTable = lines.Skip(count).Where(line => line.Length > 0).Take(2).Count(IsSeparated) == 2;
+        return isTable ? lines[..count] : [];
+
+        bool IsSeparated(string line) => Punctuation().Replace(line, "").Contains(separator, StringComparison.Ordinal);
     }
 
-    private static bool HasTight(string line, char separator) =>
-        line.AsSpan().Count(separator) > line.AsSpan().Count($"{separator} ");
+    [GeneratedRegex("""(?<=(^|[;\t,|]) ?)"[^"]*(""[^"]*)*"(?= ?($|[;\t,|]))""", RegexOptions.Multiline)]
+    private static partial Regex QuotedCell();
 
-    /// <summary>A candidate that is neither followed by a space nor a comma inside a number.</summary>
-    [GeneratedRegex(@"\t|[;|](?! )|(?<!\d),(?! )|,(?![ \d])")]
-    private static partial Regex LikelySeparator();
+    /// <summary>A candidate before a space, or the comma of "1,234 items".</summary>
+    [GeneratedRegex("""[;,|] (?!")|(?<=\d),(?=\d{3} )""")]
+    private static partial Regex Punctuation();
+
+    [GeneratedRegex(@"(?<=\d),(?=\d)")]
+    private static partial Regex DecimalComma();
 }

@@ -42,14 +42,15 @@ internal static class TableReader
         using var reader = CsvReader.FromText(source.Normalized, options);
         while (reader.Read())
         {
-            var line = (int)reader.LineNumber;
-            var cells = reader.Current.ToArray();
-            if (line <= dialect.Prose.Count && cells.Length > 1)
-            {
-                cells = [dialect.Prose[line - 1]];
-            }
             // Rows are cited as a spreadsheet numbers them: an empty line is a row, and a row may span several lines.
-            rows.Add(new TableRow(cells, rows.Count + 1) { Offset = source.StartOf(line) });
+            var line = (int)reader.LineNumber;
+            var row = new TableRow(reader.Current.ToArray(), rows.Count + 1) { Offset = source.StartOf(line) };
+            if (line <= dialect.Prose.Count && row.Cells.Length > 1)
+            {
+                // A single line may also be a header that was typed with spaces.
+                row = dialect.Prose.Count == 1 ? row with { IsLikeProse = true } : row with { Cells = [dialect.Prose[line - 1]] };
+            }
+            rows.Add(row);
         }
         return rows;
     }

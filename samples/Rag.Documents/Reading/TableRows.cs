@@ -136,8 +136,9 @@ internal static partial class TableRows
     private static int UsualWidth(List<TableRow> rows, TableShape shape)
     {
         // The title lines of an export may outnumber its rows.
-        var widths = rows.Select(r => r.Filled).SkipWhile(width => shape == TableShape.Export && width == 1).Order().ToList();
-        return widths.Count == 0 ? 0 : widths[widths.Count / 2];
+        var belowTitles = rows.SkipWhile(r => r.Filled == 1).ToList();
+        var table = shape == TableShape.Export && belowTitles is [_, { Filled: > 1 }, { Filled: > 1 }, ..] ? belowTitles : rows;
+        return table.Count == 0 ? 0 : table.Select(r => r.Filled).Order().ElementAt(table.Count / 2);
     }
 
     /// <summary>"Pilot | Ines Falk" is a label with its value, and no header of two columns.</summary>
@@ -194,10 +195,6 @@ internal static partial class TableRows
         rows.Count(r => IsValue(r.Cells.ElementAtOrDefault(column))) * 2 >= rows.Count;
 
     public static bool IsValue(string? cell) => cell is not null && Value().IsMatch(cell.Trim());
-
-    /// <summary>Also what stands in place of a number: "free", "n/a", "5 pieces".</summary>
-    public static bool IsLikeValue(string cell) =>
-        IsValue(cell) || cell.Trim() is [>= '0' and <= '9', ..] or "n/a" or "N/A" or "NA" or "NULL" || LikeNumber().IsMatch(cell.Trim());
 
     // Numbers, prices, dates, times and mail addresses are data; a year may well head a column.
     [GeneratedRegex(@"^(?!(19|20)\d\d$)(?=.*\d)[\d\s.,:/%€$£+()*-]+(EUR|USD|GBP|CHF|Euro|Cent|Uhr|kg|g|m|cm|mm|l|h)?$|^\S+@\S+$")]

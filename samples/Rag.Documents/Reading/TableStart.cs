@@ -51,7 +51,8 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
     private static bool IsLikeTitle(List<TableRow> rows, int row)
     {
         var below = Below(rows, row);
-        return IsSparse(rows[row], below) || (below.Count > 0 && IsLabelled(rows[row], below) && FollowsGap(rows, row + 1));
+        return rows[row].IsLikeProse || IsSparse(rows[row], below)
+            || (below.Count > 0 && IsLabelled(rows[row], below) && FollowsGap(rows, row + 1));
     }
 
     /// <summary>The signs that the header is not the first row, but the candidate.</summary>
@@ -65,7 +66,7 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
             HeadsValues(rows[candidate], below) && rows[candidate].Filled >= rows[first].Filled,
             FollowsGap(rows, candidate) && !FollowsGap(rows, candidate + 1),
             above.TrueForAll(row => IsSparse(row, below)),
-            above.Exists(row => IsLabelled(row, below)),
+            rows[first].IsLikeProse || IsLabelled(rows[first], below),
         ];
         return signs.Count(sign => sign);
     }
@@ -77,9 +78,11 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
     /// <summary>Whether the row has a word above every column of values, and there is such a column.</summary>
     private static bool HeadsValues(TableRow row, List<TableRow> below)
     {
-        var cells = Columns(below, TableRows.IsValue).ConvertAll(column => row.Cells.ElementAtOrDefault(column) ?? "");
-        return cells.Count > 0 && cells.TrueForAll(cell => cell.Any(char.IsLetter) && !TableRows.IsLikeValue(cell));
+        var cells = Columns(below, IsAmount).ConvertAll(column => row.Cells.ElementAtOrDefault(column) ?? "");
+        return cells.Count > 0 && cells.TrueForAll(cell => cell.Any(char.IsLetter) && !IsAmount(cell) && !Placeholder().IsMatch(cell));
     }
+
+    private static bool IsAmount(string cell) => TableRows.IsValue(cell) || cell is [>= '0' and <= '9', ..];
 
     /// <summary>Whether the row leaves a quarter of the used columns empty. An empty corner does not count.</summary>
     private static bool IsSparse(TableRow row, List<TableRow> below)
@@ -104,6 +107,10 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
         .. rows.SelectMany(row => row.Cells.Index()).Where(cell => matches(cell.Item)).CountBy(cell => cell.Index)
             .Where(column => 2 * column.Value > rows.Count).Select(column => column.Key),
     ];
+
+    /// <summary>Words that stand in place of a number.</summary>
+    [GeneratedRegex("^(n/?a|nan|null|none|unknown|missing|tb[acd]|free|closed|unbekannt|offen|frei|gratis)$", RegexOptions.IgnoreCase)]
+    private static partial Regex Placeholder();
 
     [GeneratedRegex(@"\p{L}: +\S")]
     private static partial Regex Label();

@@ -50,6 +50,7 @@ public sealed class TableTests
     [Theory]
     [InlineData("Price list, spring 2027\nBakery Miller, High Street\n")]
     [InlineData("Prices, spring\nMiller, baker\nHigh Street, York\nOpen daily, 7 to 5\nCash, cards\nNo dogs, please\n\n")]
+    [InlineData("Price list, spring\n")]
     [InlineData("Miller | Prices; spring\n1,234 items\n")]
     [InlineData("Stocktaking~~As of: 31.12.2026\n~~\n")]
     [InlineData("Stocktaking~31.12.2026\n")]
@@ -79,6 +80,12 @@ public sealed class TableTests
     [InlineData("Item;Price\nRye;4,90\nBun;0,60\n\nCake;on request\nTart;2,80\n", "Item: Tart; Price: 2,80")]
     [InlineData("Item, Price\nRye, 4.90\nTart, 2.80\n", "Item: Tart; Price: 2.80")]
     [InlineData("id,tags\n1,a;b\n2,c;d\n", "id: 2; tags: c;d")]
+    [InlineData("id,text\n1,\"a\nb;c;d\ne;f;g\nh;i;j\"\n2,x\n", "id: 2; text: x")]
+    [InlineData("Miller,York\nPrices,spring\nItem;Price\nRye;4,90\nTart;2,80\n", "Item: Tart; Price: 2,80")]
+    [InlineData("Prices, spring\nMiller, York\nItem; Price\nRye; 4,90\nTart; 2,80\n", "Item: Tart; Price: 2,80")]
+    [InlineData("Name;Note\nAnn;To do: call\nBob;fine\nIda;late\n", "Name: Ida; Note: late")]
+    [InlineData("Name,Age\nAnn,unknown\nBob,34\nIda,51\n", "Name: Ida; Age: 51")]
+    [InlineData("Name\nAnn\nBob, junior\nIda\n", "Ida")]
     public void Header_is_found_among_rows_that_resemble_it(string text, string lastRow) =>
         Assert.Equal(lastRow, Texts("a.csv", text).Last());
 
@@ -86,6 +93,7 @@ public sealed class TableTests
     [InlineData("Stocktaking;;As of: 31.12.2026\n;;\nRye;3;4,90\nTart;12;2,80\n", "Tart; 12; 2,80")]
     [InlineData("Stocktaking;North store\nItem;Price\nRye;4,90\nTart;2,80\n", "Tart; 2,80")]
     [InlineData("Phone list;Rowing club\n\nName;Town\nAnn;Kiel\nBob;Husum\n", "Bob; Husum")]
+    [InlineData("Name, Town\nAnn,Kiel\nBob,York\nIda,Rome\n", "Ida; Rome")]
     public void Uncertain_header_gives_rows_without_column_names(string text, string lastRow)
     {
         Assert.Equal(lastRow, Texts("a.csv", text).Last());
@@ -95,11 +103,11 @@ public sealed class TableTests
     [Fact]
     public void Commas_that_outvote_the_separator_are_reported_with_the_remedy()
     {
-        const string Text = "Holm, Marta;4,90\nFalk, Ines;5,20\n";
+        const string Text = "Holm,Marta;4,90\nFalk,Ines;5,20\n";
 
         Assert.Contains("sep=;", DocumentReader.Read("a.csv", Encoding.UTF8.GetBytes(Text)).Warning, StringComparison.Ordinal);
         Assert.Null(DocumentReader.Read("a.csv", Encoding.UTF8.GetBytes($"sep=;\n{Text}")).Warning);
-        Assert.Contains("Holm, Marta; 4,90", Texts("a.csv", $"sep=;\n{Text}"));
+        Assert.Contains("Holm,Marta; 4,90", Texts("a.csv", $"sep=;\n{Text}"));
     }
 
     [Theory]
