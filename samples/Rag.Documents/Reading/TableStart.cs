@@ -29,11 +29,12 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
         for (var i = first + 1; i < Math.Min(rows.Count - 1, first + TitleRowsMax) && dataRows < 2; i++)
         {
             var below = Below(rows, i);
-            if (rows[i].Filled < 2 || IsSparse(rows[i], below))
+            if (rows[i].Filled < 2 || IsSparse(rows[i], below) || IsLabelled(rows[i], below))
             {
                 continue;
             }
-            var signs = TableRows.IsHeader(rows[i], below, TableShape.Export) ? CountSigns(rows, first, i) : 0;
+            var mayBeHeader = TableRows.IsHeader(rows[i], below, TableShape.Export) && !rows[i].Cells.Any(Placeholder().IsMatch);
+            var signs = mayBeHeader ? CountSigns(rows, first, i) : 0;
             if (signs >= 2 && dataRows == 0)
             {
                 return new(i, IsUncertain: false);
@@ -42,7 +43,7 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
             {
                 return new(first, IsUncertain: true);
             }
-            dataRows += IsLabelled(rows[i], below) ? 0 : 1;
+            dataRows++;
         }
         return new(first, IsUncertain: IsLikeTitle(rows, first));
     }
@@ -62,8 +63,8 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
         var above = rows[first..candidate].FindAll(row => row.Filled > 1);
         bool[] signs =
         [
-            // A row of units below a header has fewer cells than the header.
-            HeadsValues(rows[candidate], below) && rows[candidate].Filled >= rows[first].Filled,
+            // A row of units has fewer cells than both the header above it and the rows below it.
+            HeadsValues(rows[candidate], below) && rows[candidate].Filled >= Math.Min(rows[first].Filled, below[0].Filled),
             FollowsGap(rows, candidate) && !FollowsGap(rows, candidate + 1),
             above.TrueForAll(row => IsSparse(row, below)),
             rows[first].IsLikeProse || IsLabelled(rows[first], below),
@@ -79,7 +80,7 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
     private static bool HeadsValues(TableRow row, List<TableRow> below)
     {
         var cells = Columns(below, IsAmount).ConvertAll(column => row.Cells.ElementAtOrDefault(column) ?? "");
-        return cells.Count > 0 && cells.TrueForAll(cell => cell.Any(char.IsLetter) && !IsAmount(cell) && !Placeholder().IsMatch(cell));
+        return cells.Count > 0 && cells.TrueForAll(cell => cell.Any(char.IsLetter) && !IsAmount(cell));
     }
 
     private static bool IsAmount(string cell) => TableRows.IsValue(cell) || cell is [>= '0' and <= '9', ..];
@@ -109,7 +110,7 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
     ];
 
     /// <summary>Words that stand in place of a number.</summary>
-    [GeneratedRegex("^(n/?a|nan|null|none|unknown|missing|tb[acd]|free|closed|unbekannt|offen|frei|gratis)$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("^(n/?a|nan|null|none|unknown|missing|tb[acd]|free|unbekannt|frei|gratis)$", RegexOptions.IgnoreCase)]
     private static partial Regex Placeholder();
 
     [GeneratedRegex(@"\p{L}: +\S")]
