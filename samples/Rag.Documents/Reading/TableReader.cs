@@ -48,7 +48,7 @@ internal static class TableReader
             if (line <= dialect.Prose.Count && row.Cells.Length > 1)
             {
                 // A single line may also be a header that was typed with spaces.
-                row = dialect.Prose.Count == 1 ? row with { IsLikeProse = true } : row with { Cells = [dialect.Prose[line - 1]] };
+                row = dialect.Prose.Count == 1 ? row with { Prose = dialect.Prose[0] } : row with { Cells = [dialect.Prose[line - 1]] };
             }
             rows.Add(row);
         }

@@ -6,8 +6,8 @@ internal sealed record TableRow(string[] Cells, int? Line = null, int? Page = nu
     /// <summary>The row's offset in the source text, if <see cref="Line"/> does not determine it.</summary>
     public int? Offset { get; init; }
 
-    /// <summary>Spaces follow the row's separators, unlike those of the rows below it.</summary>
-    public bool IsLikeProse { get; init; }
+    /// <summary>The row's line, if spaces follow its separators but not those of the rows below it.</summary>
+    public string? Prose { get; init; }
 
     /// <summary>The cells with the marks of <see cref="HiddenText"/>, or null if nothing is hidden.</summary>
     public string[]? Marked { get; init; }

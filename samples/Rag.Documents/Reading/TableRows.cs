@@ -128,7 +128,7 @@ internal static partial class TableRows
 
     private static void AddAlone(DocumentBuilder document, TableRow row, bool isHeading)
     {
-        var text = string.Join(' ', (row.Marked ?? row.Cells).Where(c => !string.IsNullOrWhiteSpace(c)));
+        var text = row.Prose ?? string.Join(' ', (row.Marked ?? row.Cells).Where(c => !string.IsNullOrWhiteSpace(c)));
         document.StartAt(row.Offset);
         document.Add(isHeading ? TextBlockKind.Heading : TextBlockKind.Paragraph, text, isHeading ? 3 : 0, row.Page, row.Line);
     }

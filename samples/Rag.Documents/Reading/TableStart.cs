@@ -52,7 +52,7 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
     private static bool IsLikeTitle(List<TableRow> rows, int row)
     {
         var below = Below(rows, row);
-        return rows[row].IsLikeProse || IsSparse(rows[row], below)
+        return rows[row].Prose is not null || IsSparse(rows[row], below)
             || (below.Count > 0 && IsLabelled(rows[row], below) && FollowsGap(rows, row + 1));
     }
 
@@ -67,7 +67,7 @@ internal sealed partial record TableStart(int Row, bool IsUncertain)
             HeadsValues(rows[candidate], below) && rows[candidate].Filled >= Math.Min(rows[first].Filled, below[0].Filled),
             FollowsGap(rows, candidate) && !FollowsGap(rows, candidate + 1),
             above.TrueForAll(row => IsSparse(row, below)),
-            rows[first].IsLikeProse || IsLabelled(rows[first], below),
+            rows[first].Prose is not null || IsLabelled(rows[first], below),
         ];
         return signs.Count(sign => sign);
     }

@@ -44,6 +44,7 @@ public sealed class TableTests
         + "Verwendungszweck: Strom; Saldo: 1.210,50; Währung: EUR; Betrag: -89,50; Währung: EUR"
         + "|Buchung: 01.05.2024; Wertstellungsdatum: 01.05.2024; Auftraggeber/Empfänger: Marta Holm; Buchungstext: Gutschrift; "
         + "Verwendungszweck: Miete; Saldo: 1.300,00; Währung: EUR; Betrag: 650,00; Währung: EUR")]
+    [InlineData("All 1,234 items, by name\nItem,Price\nRye,4.90\n", "All 1,234 items, by name|Item: Rye; Price: 4.90")]
     public void Exported_rows_keep_what_belongs_together(string text, string expected) =>
         Assert.Equal(expected.Split('|'), Texts("a.csv", text));
 
