@@ -87,6 +87,11 @@ public sealed class RestCreationTests(RestServer server) : IClassFixture<RestSer
     [InlineData("f", "'schema': {" + Fields + "}, 'params': {'enableDynamicField': true}", "'enableDynamicField':true")]
     [InlineData("g", "'schema': {" + Fields + "}, 'autoID': true, 'dimension': 2, 'primaryFieldName': 'k'", "'autoId':true")]
     [InlineData("h", "'schema': {" + Fields + "}, 'indexParams': [{'fieldName': 'v', 'indexConfig': {'index_type': 'FLAT'}}]", "'FLAT'")]
+    [InlineData("i", "'dimension': 2, 'params': {'shards_num': 2}", "'shardsNum':2")]
+    [InlineData("j", "'dimension': 2, 'index_params': [{'field_name': 'vector', 'index_type': 'HNSW', 'params': {'ef_construction': 99}}]",
+        "'indexType':'HNSW','params':{'efConstruction':'99'}")]
+    [InlineData("k", "'dimension': 2, 'properties': {'consistencyLevel': 'Bounded', 'my_key': 1}", "'consistency_level','value':'Bounded'")]
+    [InlineData("l", "'schema': {'name': 'l', " + Fields + "}, 'primaryField': 'k', 'vectorField': 'v'", "'collectionName':'l'")]
     public async Task Setting_is_applied(string name, string members, string described)
     {
         await DoAsync("collections/create", name, members);
@@ -94,13 +99,13 @@ public sealed class RestCreationTests(RestServer server) : IClassFixture<RestSer
     }
 
     [Theory]
-    [InlineData("'dimension': 2, 'params': {'shards_num': 2}", "did you mean params.shardsNum?")]
+    [InlineData("'dimension': 2, 'params': {'num_shards': 2}", "did you mean params.shardsNum?")]
     [InlineData("'dimension': 2, 'params': {'partitionsNum': 8}", "expected a partition key")]
     [InlineData("'dimension': 2, 'params': {'consistencyLevel': 'Strong'}, 'consistencyLevel': 'Bounded'", "different values")]
     [InlineData("'dimension': 2, 'properties': {'consistency_level': 'Strong'}, 'consistencyLevel': 'Bounded'", "different values")]
     [InlineData("'dimension': 2, 'metricType': 'HAMMING'", "metric type: HAMMING")]
     [InlineData("'dimension': 2, 'indexParams': [{'fieldName': 'vectro'}]", "expected one of id, vector")]
-    [InlineData("'dimension': 2, 'indexParams': [{'fieldName': 'vector', 'params': {'ef_construction': 9}}]", "params.efConstruction?")]
+    [InlineData("'schema': {'name': 'other', " + Fields + "}", "'schema.name'")]
     [InlineData("'dimension': 2, 'aliases': ['a']", "'aliases'")]
     [InlineData("'schema': {" + Fields + "}, 'dimension': 3", "'dimension'")]
     [InlineData("'schema': {" + Fields + "}, 'metricType': 'L2'", "'metricType'")]

@@ -7,8 +7,8 @@ using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 namespace MiniMilvus.Proxy.Rest;
 
 /// <summary>
-/// A JSON object's members, found by name whatever the case, as in Milvus. What is absent or null has its default; a value of another type
-/// is refused by name. Each member stays JSON until somebody asks for it: rows can be large.
+/// A JSON object's members, found by name regardless of case and underscores. What is absent or null has its default; a value of another
+/// type is refused by name. Each member stays JSON until somebody asks for it: rows can be large.
 /// </summary>
 /// <remarks>Asking for a member promises to apply it. <see cref="UnappliedParts"/> rejects a request that has any other member.</remarks>
 internal sealed class JsonMembers
@@ -19,7 +19,7 @@ internal sealed class JsonMembers
     private readonly string _path;
     private IReadOnlySet<string>? _knownKeys;
 
-    private JsonMembers(string path, StringComparer comparer)
+    private JsonMembers(string path, IEqualityComparer<string> comparer)
     {
         _path = path;
         _all = new(comparer);
@@ -46,7 +46,7 @@ internal sealed class JsonMembers
 
     /// <param name="json">One whole value.</param>
     /// <param name="path">Where it lies in the request, for messages; "" = it is the request.</param>
-    public static JsonMembers Of(ReadOnlyMemory<byte> json, string path = "", StringComparer? comparer = null)
+    public static JsonMembers Of(ReadOnlyMemory<byte> json, string path = "", IEqualityComparer<string>? comparer = null)
     {
         var reader = JsonSplitter.Checking(json);
         // A request body of null is an empty object, as in Milvus.
@@ -55,7 +55,7 @@ internal sealed class JsonMembers
             throw Expected(path.Length == 0 ? "the request" : path, "a JSON object", JsonText.Show(reader.Token));
         }
 
-        var members = new JsonMembers(path, comparer ?? StringComparer.OrdinalIgnoreCase);
+        var members = new JsonMembers(path, comparer ?? MemberNameComparer.Instance);
         while (reader.ReadName())
         {
             var name = reader.Token.GetString()!;
@@ -75,7 +75,7 @@ internal sealed class JsonMembers
     /// <summary>The parameters of a URL, each a text.</summary>
     public static JsonMembers Of(IQueryCollection query)
     {
-        var members = new JsonMembers("", StringComparer.OrdinalIgnoreCase);
+        var members = new JsonMembers("", MemberNameComparer.Instance);
         foreach (var (name, values) in query)
         {
             members.SetText(name, values[0] ?? "");
@@ -103,6 +103,20 @@ internal sealed class JsonMembers
         }
 
         _all[name] = json;
+    }
+
+    /// <summary>Renames each key of a <see cref="Map"/> that differs from exactly one known key only in case and underscores.</summary>
+    public void Respell(IReadOnlySet<string> known)
+    {
+        foreach (var name in _all.Keys.Where(name => !known.Contains(name)).ToList())
+        {
+            if (known.Where(key => MemberNameComparer.Instance.Equals(key, name)).ToList() is [var meant])
+            {
+                Adopt(meant, this, name);
+                _all.Remove(name);
+                _asked.Remove(name);
+            }
+        }
     }
 
     /// <summary>Accepts a member if it has a value with which it changes nothing.</summary>
@@ -180,7 +194,7 @@ internal sealed class JsonMembers
     /// <summary>Null when absent.</summary>
     public JsonMembers? Object(string name) => Raw(name) is { IsEmpty: false } json ? Child(json, Path(name)) : null;
 
-    /// <summary>An object with case-sensitive keys, such as M and m of an index. It may be quoted, as over gRPC.</summary>
+    /// <summary>An object with exact keys, such as M and m of an index, or template names. It may be quoted, as over gRPC.</summary>
     public JsonMembers? Map(string name)
     {
         var json = Raw(name);
@@ -211,6 +225,11 @@ internal sealed class JsonMembers
     public IReadOnlyList<KeyValuePair> ToPairs(IReadOnlySet<string>? known = null)
     {
         _knownKeys = known;
+        if (known is not null)
+        {
+            Respell(known);
+        }
+
         return
         [
             .. from name in _all.Keys
@@ -267,7 +286,7 @@ internal sealed class JsonMembers
     private static RestException Expected(string what, string expected, string found) =>
         RestException.Format($"{what}: expected {expected}, found {found}");
 
-    private JsonMembers Child(ReadOnlyMemory<byte> json, string path, StringComparer? comparer = null)
+    private JsonMembers Child(ReadOnlyMemory<byte> json, string path, IEqualityComparer<string>? comparer = null)
     {
         if (!_children.TryGetValue(path, out var child))
         {

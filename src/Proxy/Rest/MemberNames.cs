@@ -53,12 +53,13 @@ internal static class MemberNames
     /// <summary>Users may store properties of their own, so only a key that resembles one of the server's is rejected.</summary>
     public static IReadOnlyList<KeyValuePair> Properties(JsonMembers body, FrozenSet<string> known)
     {
-        var properties = body.Pairs("properties");
         if (body.Raw("properties").Span is [(byte)'[', ..])
         {
-            return properties; // A description lists what is stored.
+            return body.Pairs("properties"); // A description lists what is stored.
         }
 
+        body.Map("properties")?.Respell(known);
+        var properties = body.Pairs("properties");
         var byNormalForm = known.ToLookup(Normalize);
         foreach (var key in properties.Select(property => property.Key).Where(key => !known.Contains(key)))
         {

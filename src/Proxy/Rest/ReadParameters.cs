@@ -6,24 +6,13 @@ namespace MiniMilvus.Proxy.Rest;
 /// <summary>Reads the members of queries and searches that gRPC has as a list of parameters.</summary>
 internal static class ReadParameters
 {
-    /// <summary>Names that this API has for parameters of gRPC's. It accepts both.</summary>
-    private static readonly Dictionary<string, string> s_keys = new(StringComparer.Ordinal)
-    {
-        ["metricType"] = "metric_type",
-        ["ignoreGrowing"] = "ignore_growing",
-        ["roundDecimal"] = "round_decimal",
-        ["orderByFields"] = "order_by_fields",
-        ["timeFields"] = "time_fields",
-    };
-
-    private static readonly FrozenSet<string> s_searchKeys = [.. MemberNames.SearchParameters, .. s_keys.Keys];
     private static readonly FrozenSet<string> s_rrfKeys = [.. MemberNames.RankParameters, "k", "norm_score"];
     private static readonly FrozenSet<string> s_weightedKeys = [.. MemberNames.RankParameters, "weights", "norm_score"];
 
     public static ParameterList OfQuery(JsonMembers query)
     {
         var parameters = OfAnyRead(query, "limit");
-        AddNamed(parameters, query, "ignoreGrowing");
+        parameters.AddMember("ignore_growing", query, "ignoreGrowing");
         return parameters;
     }
 
@@ -33,7 +22,9 @@ internal static class ReadParameters
     {
         var parameters = OfAnyRead(search, "topk");
         parameters.AddMember("anns_field", search, "annsField");
-        AddNamed(parameters, search, "metricType", "ignoreGrowing", "roundDecimal");
+        parameters.AddMember("metric_type", search, "metricType");
+        parameters.AddMember("ignore_growing", search, "ignoreGrowing");
+        parameters.AddMember("round_decimal", search, "roundDecimal");
         AddGrouping(parameters, search);
         AddSearchKeys(parameters, search.Map("searchParams"));
         AddSearchKeys(parameters, search.Map("params"));
@@ -45,7 +36,7 @@ internal static class ReadParameters
     public static ParameterList OfRanking(JsonMembers request)
     {
         var parameters = OfAnyRead(request, "limit");
-        AddNamed(parameters, request, "roundDecimal");
+        parameters.AddMember("round_decimal", request, "roundDecimal");
         AddGrouping(parameters, request);
         if (request.Object("rerank") is { } rerank)
         {
@@ -77,21 +68,9 @@ internal static class ReadParameters
         }
 
         parameters.AddMember("timezone", read, "timezone");
-        AddNamed(parameters, read, "orderByFields", "timeFields");
+        parameters.AddMember("order_by_fields", read, "orderByFields");
+        parameters.AddMember("time_fields", read, "timeFields");
         return parameters;
-    }
-
-    private static void AddNamed(ParameterList parameters, JsonMembers read, params ReadOnlySpan<string> names)
-    {
-        foreach (var name in names)
-        {
-            var key = s_keys[name];
-            parameters.AddMember(key, read, name);
-            if (!read.Peek(key).IsEmpty)
-            {
-                parameters.AddMember(key, read, key);
-            }
-        }
     }
 
     private static void AddGrouping(ParameterList parameters, JsonMembers search)
@@ -120,13 +99,13 @@ internal static class ReadParameters
             return;
         }
 
-        foreach (var pair in map.ToPairs(s_searchKeys))
+        foreach (var pair in map.ToPairs(MemberNames.SearchParameters))
         {
             var key = pair.Key switch
             {
                 "limit" => "topk",
                 "order_by" => "order_by_fields",
-                _ => s_keys.GetValueOrDefault(pair.Key, pair.Key),
+                _ => pair.Key,
             };
             parameters.AddMember(key, map, pair.Key);
         }

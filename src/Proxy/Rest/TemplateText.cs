@@ -9,7 +9,7 @@ internal static class TemplateText
 {
     public static Dictionary<string, TemplateValue> Values(JsonMembers request)
     {
-        var members = request.Object("exprParams");
+        var members = request.Map("exprParams");
         return members?.Names.Where(members.Has).ToDictionary(name => name, name => Value(members, name)) ?? [];
     }
 

@@ -5,7 +5,8 @@ namespace MiniMilvus.Proxy.Rest;
 
 /// <summary>
 /// Finds the parts of a request that its route has not put into a message. Any of them may have been meant to select, order, limit or place
-/// rows, or to configure a collection, so the request is rejected. The exceptions are the members listed here.
+/// rows, or to configure a collection, so the request is rejected. The exceptions are the members listed here, and those that only repeat
+/// a value.
 /// </summary>
 internal static class UnappliedParts
 {
@@ -45,8 +46,13 @@ internal static class UnappliedParts
                 yield return $"member '{members.Path(repeated)}' occurs twice";
             }
 
-            foreach (var name in members.Unread.Where(name => members != body || !IsHarmless(http, name)))
+            foreach (var name in members.Unread)
             {
+                if ((members == body && IsHarmless(http, name)) || RepeatsValue(body, members, name))
+                {
+                    continue;
+                }
+
                 yield return $"member '{members.Path(name)}' is unknown on this route, or cannot be combined with the other members; "
                     + Remedy(body, members, name);
             }
@@ -66,8 +72,8 @@ internal static class UnappliedParts
         foreach (var (name, value) in http.Query)
         {
             var inBody = body.Peek(name) is { IsEmpty: false } json ? JsonText.TextOf(json.Span) : null;
-            var isDatabase = name.Equals("dbName", StringComparison.OrdinalIgnoreCase);
-            var namesObject = isDatabase || name.Equals("collectionName", StringComparison.OrdinalIgnoreCase);
+            var isDatabase = MemberNameComparer.Instance.Equals(name, "dbName");
+            var namesObject = isDatabase || MemberNameComparer.Instance.Equals(name, "collectionName");
             if (value != (isDatabase ? database ?? inBody ?? value : inBody) && (namesObject || !IsHarmless(http, name)))
             {
                 yield return $"URL parameter '{name}' belongs in the body";
@@ -79,7 +85,21 @@ internal static class UnappliedParts
     {
         var action = http.Path.Value!.TrimEnd('/').Split('/')[^1];
         var reused = s_plainActions.Contains(action) ? s_ofCreation : s_writeActions.Contains(action) ? s_ofRead : [];
-        return s_context.Concat(reused).Contains(name, StringComparer.OrdinalIgnoreCase);
+        return s_context.Concat(reused).Contains(name, MemberNameComparer.Instance);
+    }
+
+    /// <summary>
+    /// Whether the route has read the same value under a similar name, such as limit for topK. If the member's own object has no such name,
+    /// the top level counts, because its members apply to the whole request.
+    /// </summary>
+    private static bool RepeatsValue(JsonMembers body, JsonMembers members, string name)
+    {
+        var applied =
+            from owner in new[] { members, body }
+            from known in owner.Known
+            where !owner.Peek(known).IsEmpty && MemberNames.AreSimilar(name, known)
+            select owner.Peek(known);
+        return applied.FirstOrDefault().Span.SequenceEqual(members.Peek(name).Span);
     }
 
     /// <summary>Suggests a name that the route has looked for, preferably in the same object.</summary>

@@ -78,9 +78,8 @@ internal static class CollectionCreation
         var schema = body.Object("schema");
         body.Adopt("enableDynamicField", schema, "enableDynamicField");
 
-        // Milvus's manual and the Node SDK use these spellings.
+        // Milvus's manual uses this spelling.
         body.Adopt("enableDynamicField", schema, "enabledDynamicField");
-        body.Adopt("metricType", body, "metric_type");
     }
 
     private static CollectionSchema QuickSchema(JsonMembers body)
@@ -110,6 +109,7 @@ internal static class CollectionCreation
     {
         var declared = body.Object("schema");
         schema.Name = body.Text("collectionName");
+        declared?.AcceptIf("name", schema.Name);
         schema.Description = body.Text("description");
         if (declared?.Text("description") is { Length: > 0 } description)
         {
@@ -130,6 +130,7 @@ internal static class CollectionCreation
 
             key.AutoID |= isAutoId || isAutoIdInSchema;
             body.AcceptIf("primaryFieldName", key.Name);
+            body.AcceptIf("primaryField", key.Name);
             body.AcceptIf("idType", WireNames<DataType>.Of(key.DataType));
         }
 
@@ -148,6 +149,7 @@ internal static class CollectionCreation
         foreach (var vector in schema.Fields.Where(f => VectorText.IsVector(f.DataType)))
         {
             body.AcceptIf("vectorFieldName", vector.Name);
+            body.AcceptIf("vectorField", vector.Name);
             body.AcceptIf("dimension", vector.TypeParams.FirstOrDefault(p => p.Key == "dim")?.Value ?? "0");
         }
     }

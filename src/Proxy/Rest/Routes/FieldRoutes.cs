@@ -42,7 +42,7 @@ internal static class FieldRoutes
         {
             DbName = r.Database, CollectionName = r.Collection, FieldName = r.Body.RequiredText("fieldName"),
         };
-        request.Properties.AddRange(r.Body.Pairs("fieldParams"));
+        request.Properties.AddRange(r.Body.Pairs("fieldParams", MemberNames.TypeParameters));
         return r.DoAsync(r.Service.AlterCollectionField, request);
     }
 }

@@ -33,7 +33,7 @@ internal static class ResourceGroupRoutes
 
     private static ValueTask<RestAnswer> AlterAsync(RestRequest r)
     {
-        var groups = r.Body.Object("resource_groups") ?? throw r.Body.Missing("resource_groups");
+        var groups = r.Body.Map("resource_groups") ?? throw r.Body.Missing("resource_groups");
         var request = new UpdateResourceGroupsRequest();
         foreach (var name in groups.Names)
         {
