@@ -10,7 +10,7 @@ namespace MiniMilvus.Proxy.Grpc;
 
 /// <summary>
 /// Binds a service so that an insert or upsert with invalid UTF-8 is rejected with its field and row, and so that
-/// <see cref="DestructiveRequests"/> are parsed strictly. Only the deserializer of a method sees the bytes of a request.
+/// <see cref="UnknownFields"/> are found. Only the deserializer of a method sees the bytes of a request.
 /// </summary>
 internal sealed class RequestBinder(ServiceBinderBase inner) : ServiceBinderBase
 {
@@ -25,7 +25,7 @@ internal sealed class RequestBinder(ServiceBinderBase inner) : ServiceBinderBase
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler)
     {
         var requests = method.RequestMarshaller;
-        if (typeof(TRequest) == typeof(InsertRequest) || DestructiveRequests.Contains(typeof(TRequest)))
+        if (typeof(TRequest) == typeof(InsertRequest) || UnknownFields.AreChecked(typeof(TRequest)))
         {
             var checking = new Marshaller<TRequest>(requests.ContextualSerializer, context => Deserialize(requests, context));
             method = new Method<TRequest, TResponse>(method.Type, method.ServiceName, method.Name, checking, method.ResponseMarshaller);
@@ -44,9 +44,7 @@ internal sealed class RequestBinder(ServiceBinderBase inner) : ServiceBinderBase
     {
         try
         {
-            return DestructiveRequests.Contains(typeof(T))
-                ? DestructiveRequests.Parse(requests, context)
-                : requests.ContextualDeserializer(context);
+            return UnknownFields.AreChecked(typeof(T)) ? UnknownFields.Parse<T>(context) : requests.ContextualDeserializer(context);
         }
         catch (InvalidProtocolBufferException e) when (e.InnerException is DecoderFallbackException
             && (typeof(T) == typeof(InsertRequest) || typeof(T) == typeof(UpsertRequest))

@@ -7,15 +7,19 @@ namespace MiniMilvus.Host.Tests.Compatibility;
 
 public sealed class NarrowingFieldTests(RestServer server) : IClassFixture<RestServer>
 {
-    private static readonly byte[] s_unknownField = [0xF8, 0x06, 1], s_emptyDatabase = [0x12, 0];
+    private static readonly byte[] s_unknownField = [0xF8, 0x06, 1], s_unknownZero = [0xF8, 0x06, 0], s_emptyDatabase = [0x12, 0];
 
     [Fact]
-    public async Task Unknown_protobuf_field_fails_only_a_destructive_request()
+    public async Task Unknown_protobuf_field_fails_a_destructive_request_but_not_a_lookup()
     {
         await server.GetAsync("collections/create", """{"collectionName": "c", "dimension": 2}""");
         var named = new DropCollectionRequest { CollectionName = "c" }.ToByteArray();
         var nested = new UpsertRequest { FieldOps = { Contracts.Wire.Schema.FieldPartialUpdateOp.Parser.ParseFrom(s_unknownField) } };
-        foreach (var (rpc, request) in new[] { ("Upsert", nested.ToByteArray()), ("DropCollection", [.. named, .. s_unknownField]) })
+        foreach (var (rpc, request) in new[]
+        {
+            ("Upsert", nested.ToByteArray()), ("DropCollection", [.. named, .. s_unknownField]),
+            ("DropCollection", [.. named, .. s_unknownZero]),
+        })
         {
             Assert.Equal(StatusCode.InvalidArgument, (await Assert.ThrowsAsync<RpcException>(() => CallAsync(rpc, request))).StatusCode);
         }
@@ -23,6 +27,29 @@ public sealed class NarrowingFieldTests(RestServer server) : IClassFixture<RestS
         Assert.True(BoolResponse.Parser.ParseFrom(await CallAsync("HasCollection", [.. named, .. s_unknownField])).Value);
         await CallAsync("DropCollection", [.. s_emptyDatabase, .. named]);
         Assert.False(BoolResponse.Parser.ParseFrom(await CallAsync("HasCollection", named)).Value);
+    }
+
+    [Fact]
+    public async Task Unknown_protobuf_field_fails_a_read_unless_it_is_empty()
+    {
+        await server.GetAsync("collections/create", """{"collectionName": "read", "dimension": 2}""");
+        var query = new QueryRequest { CollectionName = "read", Expr = "id > 0" }.ToByteArray();
+        var search = SearchRequest.Parser.ParseFrom(s_unknownField);
+        search.Dsl = new string(' ', 200); // The length of the nested message then takes two bytes.
+        foreach (var (rpc, request, message) in new[]
+        {
+            ("Search", search.ToByteArray(), "SearchRequest"), ("Query", [.. query, .. s_unknownField], "QueryRequest"),
+            ("HybridSearch", s_unknownField, "HybridSearchRequest"),
+            ("HybridSearch", new HybridSearchRequest { Requests = { search } }.ToByteArray(), "SearchRequest"),
+        })
+        {
+            var error = await Assert.ThrowsAsync<RpcException>(() => CallAsync(rpc, request));
+            Assert.Equal(StatusCode.InvalidArgument, error.StatusCode);
+            Assert.Matches($"^{message} has a field .* number 111;", error.Status.Detail);
+        }
+
+        var answer = QueryResults.Parser.ParseFrom(await CallAsync("Query", [.. s_emptyDatabase, .. query, .. s_unknownZero]));
+        Assert.Equal((0, "read"), (answer.Status.Code, answer.CollectionName));
     }
 
     [Fact]
