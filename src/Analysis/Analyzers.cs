@@ -45,14 +45,18 @@ internal static class Analyzers
         if (version >= AnalyzerVersions.Fourth && options.Find("type") is null && options.Find("tokenizer") is null)
         {
             var all = ByGrams(Grams.All);
+            var ofPhrases = version >= AnalyzerVersions.Fifth ? Grams.SingleAndPairs : Grams.Single;
             return new TextAnalyzer(all.Analyze)
             {
                 Feed = all.Feed,
                 IsStandard = isStandard,
-                ForIndexing = With(GramTokenizer.TokenizeForIndexing),
+                ForIndexing = With(normalized => GramTokenizer.TokenizeForIndexing(normalized, ofPhrases)),
                 ForRanking = ByGrams(Grams.PairsAndLonger),
                 ForMatching = ByGrams(Grams.Longest),
-                Phrases = new PhraseRules(ByGrams(Grams.Single), CharacterTerms: _ => [], Literal: text => text),
+                Phrases = new PhraseRules(ByGrams(Grams.Single), CharacterTerms: _ => [], Literal: text => text)
+                {
+                    WordsWithoutSlop = ByGrams(ofPhrases),
+                },
             };
         }
 

@@ -65,6 +65,18 @@ public sealed class GramTests
     public void Slop_counts_characters(string phrase, int slop, bool expected) =>
         Assert.Equal(expected, TextQuery.Phrase(_default, phrase, slop).IsMatch("北京的天气，ok"));
 
+    [Theory]
+    [InlineData("締切は明日。本文は後で送る", "日本", false)]
+    [InlineData("他个子很高，兴趣也很多", "很高兴", false)]
+    [InlineData("日本の明日\n本日休業", "明日本日", false)]
+    [InlineData("ไปหา ยาก", "หาย", false)]
+    [InlineData("締切は明日。本文は後で送る", "明日。本文", true)]
+    [InlineData("締切は明日。本文は後で送る", "明日 本文", true)]
+    [InlineData("明日の本文", "明日。本文", false)]
+    [InlineData("iPhone 15 发布", "15发布", true)]
+    public void Phrase_joins_no_characters_that_the_text_separates(string text, string phrase, bool expected) =>
+        Assert.Equal(expected, TextQuery.Phrase(_default, phrase, 0).IsMatch(text));
+
     [Fact]
     public void Every_part_of_a_text_is_found_by_its_index_terms()
     {

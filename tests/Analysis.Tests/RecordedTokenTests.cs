@@ -8,7 +8,7 @@ namespace MiniMilvus.Analysis.Tests;
 /// </summary>
 public sealed class RecordedTokenTests
 {
-    /// <param name="digests">One for each version that has this analyzer, up to version 4.</param>
+    /// <param name="digests">One for each version that has this analyzer, up to version 4. Version 5 has the tokens of version 4.</param>
     [Theory]
     [InlineData("{}", "bcd11607 c3efa5c5 34ecd51d e0ac474e")]
     [InlineData("{'type':'standard','stop_words':['of']}", "7828096b 3cada30c 001ef838 001ef838")]
@@ -31,5 +31,7 @@ public sealed class RecordedTokenTests
             .Select(version => FieldAnalyzers.DefaultOf(Fields.Text(parameters, version: version)));
 
         Assert.Equal(expected, analyzers.Select(analyzer => TokenDigest.Of(analyzer, TokenDigest.MixedTexts())));
+        var fifth = FieldAnalyzers.DefaultOf(Fields.Text(parameters, version: AnalyzerVersions.Fifth));
+        Assert.Equal(expected[^1], TokenDigest.Of(fifth, TokenDigest.MixedTexts()));
     }
 }

@@ -110,7 +110,7 @@ public sealed class AnalyzerTests(RestServer server) : IClassFixture<RestServer>
     [Theory]
     [InlineData("'enable_match': true, 'analyzer_params': {'tokenizer': 'lindera'}", 3000, "unsupported tokenizer: lindera")]
     [InlineData("'multi_analyzer_params': {'by_field': 'id', 'analyzers': {'default': {}}}", 1100, "by_field: expected a VarChar field")]
-    [InlineData("'enable_match': true, 'analyzer_version': 5", 1100, "analyzer_version: expected 1 to 4, found '5'")]
+    [InlineData("'enable_match': true, 'analyzer_version': 6", 1100, "analyzer_version: expected 1 to 5, found '6'")]
     public async Task Invalid_analyzers_are_rejected_when_a_collection_or_field_is_created(string parameters, int code, string message)
     {
         await server.PostAsync("collections/create", "existing", Bm25Schema("'enable_match': true"));

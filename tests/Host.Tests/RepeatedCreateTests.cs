@@ -23,7 +23,7 @@ public sealed class RepeatedCreateTests(RestServer server) : IClassFixture<RestS
     [InlineData("'enable_match': true", "'enable_match': false", "field 'text': enable_match: expected true, found none")]
     [InlineData("50, 'enable_analyzer': true", "50", "field 'title': enable_analyzer: expected true, found none")]
     [InlineData("50,", "50, 'analyzer_params': {'type': 'english'},", "field 'title': analyzer_params: expected none, found {")]
-    [InlineData("50,", "50, 'analyzer_version': 1,", "field 'title': analyzer_version: expected 4, found 1")]
+    [InlineData("50,", "50, 'analyzer_version': 1,", "field 'title': analyzer_version: expected 5, found 1")]
     [InlineData("50,", "51,", "field 'title': max_length: expected 50, found 51")]
     [InlineData("'nullable': true", "'nullable': false", "field 'stars': nullable: expected True, found False")]
     [InlineData("'defaultValue': 3", "'defaultValue': 4", "field 'stars': default_value: expected 3, found 4")]
@@ -45,7 +45,7 @@ public sealed class RepeatedCreateTests(RestServer server) : IClassFixture<RestS
     [InlineData("'schema'", "'schema'")]
     [InlineData("'tokenizer': 'standard', 'filter': ['lowercase']", "'filter':['lowercase'],'tokenizer':'standard'")]
     [InlineData("'enable_match': true", "'enable_match': 'True'")]
-    [InlineData("50,", "50, 'enable_match': false, 'analyzer_params': {}, 'analyzer_version': 4, 'mmap.enabled': true,")]
+    [InlineData("50,", "50, 'enable_match': false, 'analyzer_params': {}, 'analyzer_version': 5, 'mmap.enabled': true,")]
     [InlineData("'name': 'bm25'", "'name': 'bm25', 'description': 'other'")]
     public async Task Equivalent_definition_is_accepted(string original, string replacement)
     {

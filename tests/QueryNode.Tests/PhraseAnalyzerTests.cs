@@ -16,16 +16,26 @@ public sealed class PhraseAnalyzerTests
     ];
 
     [Theory]
+    [InlineData(AnalyzerVersions.Fourth, "0 -1 -1 1 -1 2 3")]
+    [InlineData(AnalyzerVersions.Fifth, "0 0 -1 1 1 2 3")]
+    public void Stored_positions_of_the_default_analyzer_never_change(int version, string positions)
+    {
+        var analyzer = FieldAnalyzers.DefaultOf(new() { Id = default, Name = "text", Type = DataType.VarChar, AnalyzerVersion = version });
+        Assert.Equal(positions, string.Join(' ', analyzer.ForIndexing.Places("カメラ。本").Select(token => token.Place)));
+    }
+
+    [Theory]
     [InlineData("{}")]
+    [InlineData("{}", AnalyzerVersions.Fourth)]
     [InlineData("{'type':'english'}")]
     [InlineData("{'type':'chinese'}")]
     [InlineData("{'tokenizer':'jieba','filter':['lowercase']}")]
     [InlineData("{'tokenizer':'icu','filter':['lowercase','asciifolding'],'stop_words':['the']}")]
     [InlineData("{'filter':[{'type':'decompounder','word_list':['fuß','ball','bon','人','民']}]}")]
     [Trait("Speed", "Slow")]
-    public async Task Index_finds_the_rows_of_a_scan(string parameters)
+    public async Task Index_finds_the_rows_of_a_scan(string parameters, int version = AnalyzerVersions.Current)
     {
-        var field = new FieldSchema { Id = default, Name = "text", Type = DataType.VarChar, AnalyzerVersion = AnalyzerVersions.Current };
+        var field = new FieldSchema { Id = default, Name = "text", Type = DataType.VarChar, AnalyzerVersion = version };
         var analyzer = FieldAnalyzers.DefaultOf(
             field with { TypeParams = field.TypeParams.Add("analyzer_params", parameters.Replace('\'', '"')) });
         var random = new Random(1);

@@ -16,8 +16,13 @@ internal enum Grams
     /// <summary>For text_match, where one common n-gram decides and must therefore be selective.</summary>
     Longest,
 
-    /// <summary>For phrases, whose positions already require the characters to be adjacent.</summary>
+    /// <summary>For phrases with slop, whose characters may be apart.</summary>
     Single,
+
+    /// <summary>
+    /// For phrases without slop. Punctuation and white space take no position, so only the pairs tell 日本 from 明日。本文.
+    /// </summary>
+    SingleAndPairs,
 }
 
 // Words in scripts without spaces are found by n-grams, which need no dictionary and miss no word that a dictionary would split otherwise.
@@ -28,6 +33,7 @@ internal enum Grams
 //   PairsAndLonger   数据 据库; カメ カメラ メラ
 //   Longest          数据 据库; カメラ
 //   Single           数 据 库; カ メ ラ
+//   SingleAndPairs   数 数据 据 据库 库; カ カメ メ メラ ラ
 //
 // A run that is too short for any n-gram of the selection is emitted whole.
 
@@ -39,10 +45,17 @@ internal static class GramTokenizer
     public static IEnumerable<Word> Tokenize(string text, Grams grams) =>
         HasUnspaced(text) ? Split(text, grams) : WordSplitter.Standard(text);
 
-    /// <summary>All tokens. Phrases compare only those of <see cref="Grams.Single"/>, so the others have no position.</summary>
-    public static IEnumerable<Word> TokenizeForIndexing(string text) => HasUnspaced(text)
-        ? Split(text, Grams.All).Select(word => word.PositionLength == 1 ? word : word with { Position = TextToken.NoPosition })
-        : WordSplitter.Standard(text);
+    /// <summary>All tokens. Only the n-grams that phrases compare have a position.</summary>
+    public static IEnumerable<Word> TokenizeForIndexing(string text, Grams ofPhrases)
+    {
+        if (!HasUnspaced(text))
+        {
+            return WordSplitter.Standard(text);
+        }
+
+        var longest = ofPhrases == Grams.SingleAndPairs ? 2 : 1;
+        return Split(text, Grams.All).Select(word => word.PositionLength <= longest ? word : word with { Position = TextToken.NoPosition });
+    }
 
     private static bool HasUnspaced(ReadOnlySpan<char> text)
     {
@@ -100,6 +113,7 @@ internal static class GramTokenizer
             Grams.All => (1, longest),
             Grams.PairsAndLonger => (Math.Min(2, characters), longest),
             Grams.Longest => (longest, longest),
+            Grams.SingleAndPairs => (1, 2),
             _ => (1, 1),
         };
     }

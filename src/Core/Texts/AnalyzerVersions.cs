@@ -21,6 +21,9 @@ public static class AnalyzerVersions
     /// <summary>A field that names no analyzer splits scripts without spaces into n-grams.</summary>
     public const int Fourth = 4;
 
+    /// <summary>The same tokens, but the text index has the positions of character pairs, which phrases without slop compare.</summary>
+    public const int Fifth = 5;
+
     /// <summary>The version of new fields.</summary>
-    public const int Current = Fourth;
+    public const int Current = Fifth;
 }

@@ -19,6 +19,9 @@ public sealed record PhraseRules(TextAnalyzer Words, Func<string, IEnumerable<st
     private static readonly SearchValues<char> s_asciiWord =
         SearchValues.Create("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
 
+    /// <summary>Replaces <see cref="Words"/> in a phrase without slop.</summary>
+    public TextAnalyzer WordsWithoutSlop { get; init; } = Words;
+
     /// <summary>
     /// Splits the result of <see cref="Literal"/> into terms, so that a substring is a phrase without slop. A term is a character or an
     /// ASCII word. Like a character term, it begins with a soft hyphen, which is in no normalized token.

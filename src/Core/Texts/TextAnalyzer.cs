@@ -25,7 +25,7 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
     /// <summary>Likewise, the analyzer of text_match queries.</summary>
     internal TextAnalyzer ForMatching { get => field ?? this; init; }
 
-    /// <summary>The same tokens, with the positions of <see cref="PhraseRules.Words"/>, so that an index needs only one analysis.</summary>
+    /// <summary>The same tokens, with the positions that phrases compare, so that an index needs only one analysis.</summary>
     internal TextAnalyzer ForIndexing { get => field ?? this; init; }
 
     /// <summary>Whether the tokens of ASCII text are exactly its runs of letters and digits, in lowercase.</summary>

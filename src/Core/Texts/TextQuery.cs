@@ -57,8 +57,11 @@ public sealed class TextQuery
     public static TextQuery AnyOf(TextAnalyzer analyzer, string text, int minimum) => new(analyzer, text, Math.Max(1, minimum), null);
 
     /// <param name="slop">How far apart the tokens may be from where the phrase has them: to swap two neighbors takes 2.</param>
-    public static TextQuery Phrase(TextAnalyzer analyzer, string text, long slop) =>
-        new(analyzer.Phrases?.Words ?? analyzer, text, 1, slop, analyzer.Phrases);
+    public static TextQuery Phrase(TextAnalyzer analyzer, string text, long slop)
+    {
+        var words = slop == 0 ? analyzer.Phrases?.WordsWithoutSlop : analyzer.Phrases?.Words;
+        return new TextQuery(words ?? analyzer, text, 1, slop, analyzer.Phrases);
+    }
 
     public bool IsMatch(string text) =>
         _occursIn?.Invoke(text) == true || (_phrase is { } phrase ? HasPhrase(text, phrase) : HasEnough(text));
