@@ -1,12 +1,12 @@
 using System.Collections;
 using System.Diagnostics.Metrics;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Wiring;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
+using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
 
 namespace MiniMilvus.Host.Telemetry;
@@ -17,8 +17,6 @@ namespace MiniMilvus.Host.Telemetry;
 /// </summary>
 internal sealed class TelemetryServices : IDisposable
 {
-    private const string Prefix = "OTEL_";
-    private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
     private const string MetricsPath = "/metrics";
     private const int FixedSeriesMax = 64;
     private static readonly string[] s_meters = ["MiniMilvus.*", "System.Runtime"];
@@ -31,20 +29,23 @@ internal sealed class TelemetryServices : IDisposable
     private static readonly string[] s_manySeries =
         ["_proxy_req_", "_streamingnode_", "_cluster_", "_object_", "_checkpoint_lag", "_recall", ".exceptions"];
 
-    private readonly Dictionary<string, string?> _settings;
-    private readonly Action<OtlpExporterOptions>? _metricsExporter;
-    private readonly Action<OtlpExporterOptions>? _tracesExporter;
+    private readonly OtlpSettings? _metricsExport;
+    private readonly OtlpSettings? _tracesExport;
     private MeterProvider? _metrics;
 
     /// <summary>Only reads and checks the environment variables.</summary>
     public TelemetryServices(bool mayExport)
     {
-        _settings = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .Where(e => mayExport && ((string)e.Key).StartsWith(Prefix, StringComparison.Ordinal))
+        if (!mayExport)
+        {
+            return;
+        }
+
+        var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(e => (string)e.Key, e => e.Value as string);
-        _metricsExporter = IsExported(_settings, "METRICS") ? UseOwnEndpoint(_settings, "METRICS") : null;
-        _tracesExporter = IsExported(_settings, "TRACES") ? UseOwnEndpoint(_settings, "TRACES") : null;
-        Traces = _tracesExporter is null ? null : new StationTraces(TimeProvider.System);
+        _metricsExport = OtlpSettings.Read(environment, "METRICS");
+        _tracesExport = OtlpSettings.Read(environment, "TRACES");
+        Traces = _tracesExport is null ? null : new StationTraces(TimeProvider.System);
     }
 
     /// <summary>What the stations report to; null if traces are not collected.</summary>
@@ -64,9 +65,11 @@ internal sealed class TelemetryServices : IDisposable
             o.TranslationStrategy = PrometheusAspNetCoreTranslationStrategy.UnderscoreEscapingWithoutSuffixes;
             (o.ScopeInfoEnabled, o.TargetInfoEnabled, o.ScrapeResponseCacheDurationMilliseconds) = (false, false, 0);
         });
-        if (_metricsExporter is not null)
+        if (_metricsExport is not null)
         {
-            metrics.AddOtlpExporter(_metricsExporter);
+            metrics.ConfigureServices(services => services.AddSingleton(_metricsExport.Configuration))
+                .ConfigureResource(NameProcess)
+                .AddOtlpExporter(_metricsExport.ConfigureExporter);
         }
 
         return _metrics = metrics.Build();
@@ -74,17 +77,17 @@ internal sealed class TelemetryServices : IDisposable
 
     public void AddTracing(WebApplicationBuilder builder)
     {
-        if (_tracesExporter is null)
+        if (_tracesExport is null)
         {
             return;
         }
 
-        builder.Configuration.AddInMemoryCollection(_settings);
-        builder.Services.AddOpenTelemetry().WithTracing(traces => traces.AddSource(StationTraces.Source)
+        builder.Configuration.AddConfiguration(_tracesExport.Configuration);
+        builder.Services.AddOpenTelemetry().ConfigureResource(NameProcess).WithTracing(traces => traces.AddSource(StationTraces.Source)
             // Only API calls to this server. The servers of a rehearsal have no tracer.
             .AddAspNetCoreInstrumentation(o => o.Filter = request => request.RequestServices.GetService<TracerProvider>() is not null
                 && (request.Request.Protocol == HttpProtocol.Http2 || RestEndpoint.Has(request.Request.Path)))
-            .AddOtlpExporter(_tracesExporter));
+            .AddOtlpExporter(_tracesExport.ConfigureExporter));
     }
 
     public void Map(IEndpointRouteBuilder endpoints) =>
@@ -96,25 +99,8 @@ internal sealed class TelemetryServices : IDisposable
         Traces?.Dispose();
     }
 
-    private static bool IsExported(Dictionary<string, string?> settings, string signal) =>
-        (settings.ContainsKey(Endpoint) || settings.ContainsKey(EndpointOf(signal)))
-        && settings.GetValueOrDefault($"OTEL_{signal}_EXPORTER") != "none"
-        && !string.Equals(settings.GetValueOrDefault("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase);
-
-    private static string EndpointOf(string signal) => $"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT";
-
-    /// <summary>An exporter for one signal reads only the general variable, and would send to its default address instead.</summary>
-    private static Action<OtlpExporterOptions> UseOwnEndpoint(Dictionary<string, string?> settings, string signal)
-    {
-        if (settings.GetValueOrDefault(EndpointOf(signal)) is not { Length: > 0 } text)
-        {
-            return _ => { };
-        }
-
-        return Uri.TryCreate(text, UriKind.Absolute, out var endpoint)
-            ? exporter => exporter.Endpoint = endpoint
-            : throw MiniMilvusException.Invalid($"{EndpointOf(signal)}: expected an absolute URL");
-    }
+    /// <summary>The library generates one instance id per process. The user's variables come last, so they override both.</summary>
+    private static void NameProcess(ResourceBuilder resource) => resource.AddService("minimilvus").AddEnvironmentVariableDetector();
 
     private static MetricStreamConfiguration ViewOf(Instrument instrument)
     {

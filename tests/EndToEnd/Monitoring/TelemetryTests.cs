@@ -61,7 +61,7 @@ public sealed class TelemetryTests
     }
 
     [Fact]
-    public async Task Signal_with_its_own_endpoint_is_sent_there()
+    public async Task Each_signal_is_sent_with_its_own_variables_and_names_its_process()
     {
         using var request = new Activity("a user's request").SetIdFormat(ActivityIdFormat.W3C);
         request.ActivityTraceFlags = ActivityTraceFlags.Recorded;
@@ -72,7 +72,9 @@ public sealed class TelemetryTests
         await using var server = await ServerProcess.StartAsync(
         [
             "env", $"OTEL_EXPORTER_OTLP_ENDPOINT={general.Address}", $"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT={traces.Address}/v1/traces",
-            "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf", "OTEL_BSP_SCHEDULE_DELAY=100", "OTEL_METRIC_EXPORT_INTERVAL=500",
+            "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf", "OTEL_EXPORTER_OTLP_METRICS_PROTOCOL=http/protobuf",
+            "OTEL_EXPORTER_OTLP_HEADERS=x-key=general-key", "OTEL_EXPORTER_OTLP_TRACES_HEADERS=x-key=traces-key",
+            "OTEL_SERVICE_NAME=the-users-name", "OTEL_BSP_SCHEDULE_DELAY=100", "OTEL_METRIC_EXPORT_INTERVAL=500",
             .. ServerProcess.Command(folder.Data, []),
         ]);
         using var client = new MilvusClient(new Uri($"http://{server.GrpcAddress}"), "root", Password);
@@ -84,5 +86,9 @@ public sealed class TelemetryTests
         await traces.WaitForAsync([StationTable.All.First(s => s.Way == StationWay.Row).Name], s_patience);
         await general.WaitForAsync([TraceCollector.Metrics], s_patience);
         Assert.Equal([TraceCollector.Metrics], general.Names);
+        Assert.True(general.HasHeard("general-key") && traces.HasHeard("traces-key"));
+        Assert.False(traces.HasHeard("general-key"));
+        Assert.All([general, traces], collector =>
+            Assert.True(collector.HasHeard("service.instance.id") && collector.HasHeard("the-users-name")));
     }
 }

@@ -81,6 +81,7 @@ internal sealed class TraceCollector : IAsyncDisposable
                 return; // closed
             }
 
+            _heard.Enqueue(Encoding.UTF8.GetBytes($"{call.Request.Headers}"));
             using var body = new MemoryStream();
             try
             {
