@@ -3,7 +3,7 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>The script with which the chart's coordinators protect the bundled etcd.</summary>
 public sealed class EtcdLoginTests
 {
-    private const string Password = """with "quotes", a \ and $HOME""";
+    private const string Password = "with \"quotes\", a \\, $HOME,\ta tab\r\nand a final newline\n";
 
     [Fact]
     public async Task Concurrent_coordinators_switch_the_login_on_and_another_password_is_reported()
@@ -20,7 +20,7 @@ public sealed class EtcdLoginTests
         var (_, read) = await Tools.RunAsync(TimeSpan.FromMinutes(1), "curl", ["-sS", $"{url}/v3/kv/range", "-d", """{"key": "AA=="}"""]);
         Assert.Contains("user name is empty", read, StringComparison.Ordinal);
         Assert.Equal((0, ""), await ProtectAsync(Password));
-        var (code, output) = await ProtectAsync("another");
+        var (code, output) = await ProtectAsync(Password.TrimEnd());
         Assert.Equal(1, code);
         Assert.Contains("etcdPassword", output, StringComparison.Ordinal);
 

@@ -2,7 +2,8 @@
 # The argument is etcd's URL. Coordinators run this at the same time, and again at every start.
 set -eu
 url=$1
-password=$(printf '%s' "$MINIMILVUS__Etcd__Password" | sed 's/[\\"]/\\&/g')
+# As a JSON string. A Secret that was made from a file often ends with a newline, which the coordinator sends too.
+password=$(printf '%s\n' "$MINIMILVUS__Etcd__Password" | sed 's/[\\"]/\\&/g; s/\t/\\t/g; s/\r/\\r/g; $!s/$/\\n/' | tr -d '\n')
 root=$(printf '{"name": "root", "password": "%s"}' "$password")
 
 # The body goes through standard input, because other accounts of the node can read arguments.
