@@ -130,6 +130,21 @@ public sealed class RecipeTests : IAsyncLifetime
         Assert.Contains("'ef'", await RunAsync(_recipes[^1].Replace("200", "\"wide\"")), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Alias_stays_if_a_row_has_changed_since_the_fork()
+    {
+        Tools.Require("sh", "curl", "jq");
+        await CreateBooksAsync();
+        await _shell.RunAsync(_recipes[0]);
+        await PostAsync("entities/upsert", $$"""{"collectionName": "books", "data": [{"id": {{FirstKey}}, "vector": [7, 7]}]}""");
+
+        var (code, output) = await _shell.TryAsync(_recipes[1]);
+
+        Assert.NotEqual(0, code);
+        Assert.Contains("differ", output, StringComparison.Ordinal);
+        Assert.Equal("books", $"{(await PostAsync("aliases/describe", """{"aliasName": "library"}"""))["collectionName"]}");
+    }
+
     private async Task CreateBooksAsync()
     {
         await PostAsync("collections/create", """{"collectionName": "books", "dimension": 2}""");

@@ -159,7 +159,7 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncDisposable
     private async Task RunBlockAsync()
     {
         var (printed, starting) = ("", new List<(ServerProcess Server, bool HasProxy)>());
-        foreach (var text in _blocks.Dequeue().Lines)
+        foreach (var text in string.Join('\n', _blocks.Dequeue().Lines).Replace("&&\n", "&&").Split('\n'))
         {
             var line = _places.Aggregate(text, (l, p) => l.Replace(p.Page, p.Here)).Replace("127.0.0.1:19530", _proxy?.GrpcAddress);
             switch (line.Split(' '))
@@ -172,14 +172,15 @@ public sealed class GrowingTests(ITestOutputHelper output) : IAsyncDisposable
                     _servers.Add(ServerProcess.Launch(Command(["run", .. options, .. ports])));
                     starting.Add((_servers[^1], !options.Contains("--grpc-port")));
                     break;
+                case ["minimilvus", "export", ..]:
+                    var functions = $"minimilvus() {{ {ServerProcess.Runner} '{ServerProcess.Executable}' \"$@\"; }}\n"
+                        + ManualShell.Functions.Replace("127.0.0.1:19530", _proxy!.GrpcAddress);
+                    printed = await ExecuteAsync([.. Command([])[..^2], "sh", "-c", functions + line]);
+                    Assert.EndsWith("{\"code\":0,\"data\":{}}\n", printed, StringComparison.Ordinal);
+                    Assert.Equal(_ledger.Acked, File.ReadLines(Path.Combine(_folder.Path, "new.jsonl")).Count());
+                    break;
                 case ["minimilvus", .. var arguments]:
                     output.WriteLine(printed = await RunAsync(arguments));
-                    break;
-                case ["cmp", ..]:
-                    printed = await ExecuteAsync(
-                        [.. Command([])[..^2], "sh", "-c", ManualShell.Functions.Replace("127.0.0.1:19530", _proxy!.GrpcAddress) + line]);
-                    Assert.Equal("{\"code\":0,\"data\":{}}\n", printed);
-                    Assert.Equal(_ledger.Acked, File.ReadLines(Path.Combine(_folder.Path, "new.jsonl")).Count());
                     break;
                 default:
                     await WaitForDoctorAsync(line[2..].Replace("…", ".*"));
