@@ -35,15 +35,18 @@ internal static class FloatArrayWriter
         1_000_000_000_000, 10_000_000_000_000, 100_000_000_000_000, 1_000_000_000_000_000,
     ];
 
+    /// <param name="marksWholeNumbers">Writes 10.0 in place of 10.</param>
     /// <exception cref="ArgumentException">A value is not finite.</exception>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static void Write(Utf8JsonWriter json, ReadOnlySpan<float> values)
+    public static void Write(Utf8JsonWriter json, ReadOnlySpan<float> values, bool marksWholeNumbers = false)
     {
         var text = ArrayPool<byte>.Shared.Rent((values.Length + 1) * NumberBytesMax);
         var length = 1;
         foreach (var value in values)
         {
-            length += WriteNumber(value, text.AsSpan(length, NumberBytesMax));
+            var number = text.AsSpan(length, NumberBytesMax);
+            var written = WriteNumber(value, number);
+            length += marksWholeNumbers && float.IsInteger(value) ? MarkWholeNumber(number, written) : written;
             text[length++] = (byte)',';
         }
 
@@ -52,6 +55,18 @@ internal static class FloatArrayWriter
         text[length - 1] = (byte)']';
         json.WriteRawValue(text.AsSpan(0, length), skipInputValidation: true);
         ArrayPool<byte>.Shared.Return(text);
+    }
+
+    /// <summary>Appends ".0" to a number that has neither a point nor an exponent. Returns its new length.</summary>
+    public static int MarkWholeNumber(Span<byte> text, int length)
+    {
+        if (text[..length].ContainsAny(".E"u8))
+        {
+            return length;
+        }
+
+        ".0"u8.CopyTo(text[length..]);
+        return length + 2;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization | MethodImplOptions.NoInlining)]

@@ -12,9 +12,14 @@ using NodaTime;
 
 namespace MiniMilvus.Maintenance.Export;
 
-/// <summary>Writes one JSON object per row and line, with the dynamic keys among the fields.</summary>
+/// <summary>
+/// Writes one JSON object per row and line, with the dynamic keys among the fields. A float always has a point or an exponent: a reader
+/// that infers types from the first rows would take 10 for an integer, and round a later 9.99.
+/// </summary>
 internal sealed class JsonLinesWriter : IRowWriter
 {
+    private const int NumberBytesMax = 32;
+
     private readonly Stream _output;
     private readonly HashSet<string> _reservedKeys;
     private readonly ArrayBufferWriter<byte> _lines = new();
@@ -139,10 +144,10 @@ internal sealed class JsonLinesWriter : IRowWriter
         switch (values)
         {
             case FloatArray floats:
-                _json.WriteNumberValue(floats.Values[at]);
+                WriteFloat(floats.Values[at]);
                 break;
             case DoubleArray doubles:
-                _json.WriteNumberValue(doubles.Values[at]);
+                WriteFloat(doubles.Values[at]);
                 break;
             case BooleanArray flags:
                 _json.WriteBooleanValue(flags.GetValue(at) == true);
@@ -157,7 +162,8 @@ internal sealed class JsonLinesWriter : IRowWriter
                 WriteSparseVector(maps, at);
                 break;
             case ListArray { Values: FloatArray elements } lists:
-                FloatArrayWriter.Write(_json, elements.Values[lists.ValueOffsets[at]..lists.ValueOffsets[at + 1]]);
+                var numbers = elements.Values[lists.ValueOffsets[at]..lists.ValueOffsets[at + 1]];
+                FloatArrayWriter.Write(_json, numbers, marksWholeNumbers: true);
                 break;
             case ListArray lists:
                 WriteList(lists, at);
@@ -169,6 +175,14 @@ internal sealed class JsonLinesWriter : IRowWriter
                 _json.WriteNumberValue(IntegerAt(values, at));
                 break;
         }
+    }
+
+    private void WriteFloat<T>(T value)
+        where T : IUtf8SpanFormattable
+    {
+        Span<byte> text = stackalloc byte[NumberBytesMax];
+        value.TryFormat(text, out var length, format: default, CultureInfo.InvariantCulture);
+        _json.WriteRawValue(text[..FloatArrayWriter.MarkWholeNumber(text, length)]);
     }
 
     private static long IntegerAt(IArrowArray values, int at) => values switch
@@ -211,7 +225,8 @@ internal sealed class JsonLinesWriter : IRowWriter
         _json.WriteStartObject();
         for (var i = maps.ValueOffsets[at]; i < maps.ValueOffsets[at + 1]; i++)
         {
-            _json.WriteNumber(indices[i].ToString(CultureInfo.InvariantCulture), values[i]);
+            _json.WritePropertyName(indices[i].ToString(CultureInfo.InvariantCulture));
+            WriteFloat(values[i]);
         }
 
         _json.WriteEndObject();

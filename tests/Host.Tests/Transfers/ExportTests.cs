@@ -31,7 +31,7 @@ public sealed class ExportTests(RestServer server) : IClassFixture<RestServer>, 
             """.ReplaceLineEndings("\n"));
 
         Assert.Equal(
-            """{"id":9007199254740993,"half":[0.5,2],"tags":[7],"doc":{"a": "é"},"at":"2026-01-01T00:00:00Z","color":"red"}""",
+            """{"id":9007199254740993,"half":[0.5,2.0],"tags":[7],"doc":{"a": "é"},"at":"2026-01-01T00:00:00Z","color":"red"}""",
             Assert.Single(await _commands.ExportAsync("plain")));
         Assert.Equal(0, await _commands.RunAsync("export", "plain", "--to", _commands.PathOf("plain.parquet")));
         using var file = new ParquetFileReader(_commands.PathOf("plain.parquet"));
@@ -42,6 +42,26 @@ public sealed class ExportTests(RestServer server) : IClassFixture<RestServer>, 
                 "at Int64 Timestamp", "$meta ByteArray Json",
             ],
             columns.Select(column => $"{column.Path.ToDotString()} {column.PhysicalType} {column.LogicalType.Type}"));
+    }
+
+    [Fact]
+    public async Task Whole_floats_have_a_point_or_an_exponent_in_every_type()
+    {
+        await _commands.PostAsync("collections/create", "whole", """
+            "indexParams": [{"fieldName": "dense", "metricType": "L2"}, {"fieldName": "sparse", "metricType": "IP"}], "schema": {"fields": [
+              {"fieldName": "id", "dataType": "Int64", "isPrimary": true},
+              {"fieldName": "dense", "dataType": "FloatVector", "elementTypeParams": {"dim": 3}},
+              {"fieldName": "sparse", "dataType": "SparseFloatVector"},
+              {"fieldName": "f", "dataType": "Float"}, {"fieldName": "d", "dataType": "Double"},
+              {"fieldName": "ds", "dataType": "Array", "elementDataType": "Double", "elementTypeParams": {"max_capacity": 3}}]}
+            """);
+        await _commands.PostAsync("entities/insert", "whole", """
+            "data": [{"id": 1, "dense": [0, 16777216, 1e20], "sparse": {"7": 3}, "f": -4, "d": 10, "ds": [9.99, 1e300, 5]}]
+            """);
+
+        Assert.Equal(
+            """{"id":1,"dense":[0.0,16777216.0,1E+20],"sparse":{"7":3.0},"f":-4.0,"d":10.0,"ds":[9.99,1E+300,5.0]}""",
+            Assert.Single(await _commands.ExportAsync("whole")));
     }
 
     [Theory]
@@ -90,7 +110,7 @@ public sealed class ExportTests(RestServer server) : IClassFixture<RestServer>, 
 
         Assert.Equal(990, await export);
         Assert.Equal(
-            Enumerable.Range(10, 990).Select(id => $$"""{"id":{{id}},"vector":[{{id}},1],"year":{{id}}}"""),
+            Enumerable.Range(10, 990).Select(id => $$"""{"id":{{id}},"vector":[{{id}}.0,1.0],"year":{{id}}}"""),
             System.Text.Encoding.UTF8.GetString(output.ToArray()).Split('\n')[..^1]);
         Assert.Contains("reconnecting", _commands.Messages.ToString(), StringComparison.Ordinal);
     }

@@ -30,7 +30,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
         await _commands.ImportAsync("folders", _commands.PathOf("out"), _commands.PathOf("out/tenant=acme/part-0.jsonl"));
 
         Assert.Equal(
-            ["""{"id":1,"vector":[1,1],"tenant":"acme"}""", """{"id":2,"vector":[2,1],"tenant":"zen"}"""],
+            ["""{"id":1,"vector":[1.0,1.0],"tenant":"acme"}""", """{"id":2,"vector":[2.0,1.0],"tenant":"zen"}"""],
             await _commands.ExportAsync("folders"));
         Assert.Matches("^minimilvus: skipped '.*_temporary'.*\nimported 2 rows into collection 'folders'\n$", $"{_commands.Messages}");
     }
@@ -69,9 +69,9 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
 
         Assert.Equal(
             [
-                """{"id":1,"vector":[3,1],"year":null,"$partition":"_default"}""",
-                """{"id":2,"vector":[2,1],"year":null,"$partition":"_default"}""",
-                """{"id":1,"vector":[1,1],"year":null,"$partition":"new"}""",
+                """{"id":1,"vector":[3.0,1.0],"year":null,"$partition":"_default"}""",
+                """{"id":2,"vector":[2.0,1.0],"year":null,"$partition":"_default"}""",
+                """{"id":1,"vector":[1.0,1.0],"year":null,"$partition":"new"}""",
             ],
             await _commands.ExportAsync("placed"));
         Assert.EndsWith("fields that a file did not fill: year\n", $"{_commands.Messages}", StringComparison.Ordinal);
