@@ -27,7 +27,7 @@ internal static class VectorValues
             case Json json:
                 column.Add(json.Value);
                 break;
-            case NumberMap map when type == DataType.SparseFloatVector && TryEncode(map) is { } sparse:
+            case Members members when type == DataType.SparseFloatVector && TryEncode(members) is { } sparse:
                 column.AddVector(sparse);
                 break;
             case Members members when type == DataType.SparseFloatVector:
@@ -46,12 +46,20 @@ internal static class VectorValues
         }
     }
 
-    /// <summary>Returns null for any irregular map. The general conversion then accepts it, or says what is wrong.</summary>
-    private static byte[]? TryEncode(NumberMap map) => map.Keys switch
+    /// <summary>Returns null for any irregular vector. The general conversion then accepts it, or says what is wrong.</summary>
+    private static byte[]? TryEncode(Members vector) => vector switch
     {
-        Packed<uint> keys => TryEncode(keys.Values, map.Values),
-        Packed<int> keys => TryEncode(keys.Values, map.Values),
-        Packed<long> keys => TryEncode(keys.Values, map.Values),
+        NumberMap map => TryEncode(map.Keys, map.Values),
+        { Items: [("indices", Sequence indices), ("values", Sequence values)] } when indices.Count == values.Count =>
+            TryEncode(indices, values),
+        _ => null,
+    };
+
+    private static byte[]? TryEncode(Sequence indices, Sequence values) => indices switch
+    {
+        Packed<uint> packed => TryEncode(packed.Values, values),
+        Packed<int> packed => TryEncode(packed.Values, values),
+        Packed<long> packed => TryEncode(packed.Values, values),
         _ => null,
     };
 

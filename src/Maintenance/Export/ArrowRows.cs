@@ -31,7 +31,7 @@ internal static class ArrowRows
         var data = column.FieldCase switch
         {
             FieldData.FieldOneofCase.StructArrays => Structs((ListType)type, column),
-            FieldData.FieldOneofCase.Vectors when type is MapType map => SparseVectors(map, column),
+            FieldData.FieldOneofCase.Vectors when type is StructType sparse => SparseVectors(sparse, column),
             FieldData.FieldOneofCase.Vectors => DenseVectors((ListType)type, [column.Vectors], column.ValidData),
             _ => Scalars(type, column.Scalars),
         };
@@ -125,14 +125,15 @@ internal static class ArrowRows
         _ => 0,
     };
 
-    private static ArrayData SparseVectors(MapType type, FieldData column)
+    private static ArrayData SparseVectors(StructType type, FieldData column)
     {
         var vectors = column.Vectors.SparseFloatVector.Contents
             .Select(bytes => MemoryMarshal.Cast<byte, SparseElement>(bytes.Span).ToArray()).ToList();
         var indices = Numbers<uint>(UInt32Type.Default, [.. vectors.SelectMany(vector => vector).Select(element => element.Index)]);
         var values = Numbers<float>(FloatType.Default, [.. vectors.SelectMany(vector => vector).Select(element => element.Value)]);
-        var entries = new ArrayData(type.KeyValueType, indices.Length, 0, 0, [ArrowBuffer.Empty], [indices, values]);
-        return List(type, WithNulls(vectors.Select(vector => vector.Length), column.ValidData), entries);
+        var lengths = WithNulls(vectors.Select(vector => vector.Length), column.ValidData).ToList();
+        ArrayData[] lists = [List(type.Fields[0].DataType, lengths, indices), List(type.Fields[1].DataType, lengths, values)];
+        return new ArrayData(type, lengths.Count, 0, 0, [ArrowBuffer.Empty], lists);
     }
 
     /// <summary>Inserts a length of zero for each null row.</summary>

@@ -59,9 +59,16 @@ internal static class ArrowSchema
         DataType.FloatVector or DataType.Float16Vector or DataType.Bfloat16Vector => ListOf(FloatType.Default),
         DataType.Int8Vector => ListOf(Int8Type.Default),
         DataType.BinaryVector => ListOf(UInt8Type.Default),
-        DataType.SparseFloatVector => new MapType(UInt32Type.Default, FloatType.Default, nullable: false),
+        DataType.SparseFloatVector => SparseVectorType(),
         _ => throw MiniMilvusException.Invalid($"cannot export a field of type {type}; use the command of the server's release"),
     };
+
+    /// <summary>The form that Milvus imports. Unlike a map, it also survives pandas and polars.</summary>
+    private static StructType SparseVectorType() => new(
+    [
+        new Field("indices", ListOf(UInt32Type.Default), nullable: true),
+        new Field("values", ListOf(FloatType.Default), nullable: true),
+    ]);
 
     private static ListType ListOf(IArrowType element) => new(new Field("element", element, nullable: false));
 }

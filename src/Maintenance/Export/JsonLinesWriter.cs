@@ -75,6 +75,10 @@ internal sealed class JsonLinesWriter : IRowWriter
         {
             WriteDocument(OnOneLine(column, row));
         }
+        else if (column is StructArray sparse) // Other structs are in lists.
+        {
+            WriteSparseVector(sparse, row);
+        }
         else
         {
             WriteValue(column, row);
@@ -158,9 +162,6 @@ internal sealed class JsonLinesWriter : IRowWriter
             case TimestampArray timestamps:
                 _json.WriteStringValue(TimestampText.Format(timestamps.Values[at], DateTimeZone.Utc));
                 break;
-            case MapArray maps:
-                WriteSparseVector(maps, at);
-                break;
             case ListArray { Values: FloatArray elements } lists:
                 var numbers = elements.Values[lists.ValueOffsets[at]..lists.ValueOffsets[at + 1]];
                 FloatArrayWriter.Write(_json, numbers, marksWholeNumbers: true);
@@ -218,12 +219,14 @@ internal sealed class JsonLinesWriter : IRowWriter
         _json.WriteEndObject();
     }
 
-    private void WriteSparseVector(MapArray maps, int at)
+    private void WriteSparseVector(StructArray vectors, int at)
     {
-        var indices = ((UInt32Array)maps.Keys).Values;
-        var values = ((FloatArray)maps.Values).Values;
+        var indexLists = (ListArray)vectors.Fields[0];
+        var valueLists = (ListArray)vectors.Fields[1];
+        var indices = ((UInt32Array)indexLists.Values).Values;
+        var values = ((FloatArray)valueLists.Values).Values;
         _json.WriteStartObject();
-        for (var i = maps.ValueOffsets[at]; i < maps.ValueOffsets[at + 1]; i++)
+        for (var i = indexLists.ValueOffsets[at]; i < indexLists.ValueOffsets[at + 1]; i++)
         {
             _json.WritePropertyName(indices[i].ToString(CultureInfo.InvariantCulture));
             WriteFloat(values[i]);

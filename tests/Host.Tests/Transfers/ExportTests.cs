@@ -64,6 +64,22 @@ public sealed class ExportTests(RestServer server) : IClassFixture<RestServer>, 
             Assert.Single(await _commands.ExportAsync("whole")));
     }
 
+    [Fact]
+    public async Task Sparse_vector_in_parquet_is_a_struct_of_indices_and_values()
+    {
+        await _commands.PostAsync("collections/create", "sparse", """
+            "indexParams": [{"fieldName": "v", "metricType": "IP"}], "schema": {"fields": [
+              {"fieldName": "id", "dataType": "Int64", "isPrimary": true}, {"fieldName": "v", "dataType": "SparseFloatVector"}]}
+            """);
+        await _commands.PostAsync("entities/insert", "sparse", """ "data": [{"id": 1, "v": {"7": 3, "4000000000": 0.5}}] """);
+
+        Assert.Equal(0, await _commands.RunAsync("export", "sparse", "--to", _commands.PathOf("sparse.parquet")));
+
+        using var file = new ParquetFileReader(_commands.PathOf("sparse.parquet"));
+        var paths = Enumerable.Range(0, file.FileMetaData.NumColumns).Select(i => file.FileMetaData.Schema.Column(i).Path.ToDotString());
+        Assert.Equal(["id", "v.indices.list.element", "v.values.list.element"], paths);
+    }
+
     [Theory]
     [InlineData("year > 900", 901, 1000)]
     [InlineData("year >= 100 and id < 700", 100, 700)]
