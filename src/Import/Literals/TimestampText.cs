@@ -53,8 +53,10 @@ internal static partial class TimestampText
     /// </summary>
     public static long FromLocal(long local, DateTimeZone zone) => CheckRange(local - OffsetAt(local - OffsetAt(local, zone), zone));
 
+    public static bool IsInRange(long microseconds) => microseconds >= s_min && microseconds <= s_max;
+
     /// <summary>Returns its argument. Throws <see cref="FormatException"/>.</summary>
-    public static long CheckRange(long microseconds) => microseconds >= s_min && microseconds <= s_max
+    public static long CheckRange(long microseconds) => IsInRange(microseconds)
         ? microseconds
         : throw new FormatException($"expected a timestamp in the years 0000 to 9999, found the year {CivilTime.Of(microseconds).Year}");
 
