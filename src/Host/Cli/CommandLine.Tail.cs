@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Runtime.InteropServices;
 using System.Text;
 using Grpc.Core;
 using MiniMilvus.Contracts;
@@ -31,7 +30,7 @@ internal static partial class CommandLine
             collection, address, from, database, certificate, key,
         };
         tail.TreatUnmatchedTokensAsErrors = false;
-        tail.SetAction((parsed, _) => GuardAsync(async () =>
+        tail.SetAction((parsed, ct) => GuardAsync(async () =>
         {
             var options = load(parsed).Options;
             var server = parsed.GetValue(address) ?? AddressOf(options);
@@ -42,19 +41,8 @@ internal static partial class CommandLine
                 : null;
             using var connections = new Connections(login, ClientCertificate.Load(parsed.GetValue(certificate), parsed.GetValue(key)));
             await using var output = StandardOutput.Open();
-            using var stop = new CancellationTokenSource();
-            using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
-            using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-            await new TailVerb(connections.Connect(server), server, output, Console.Error, TimeProvider.System)
-                .RunAsync(request, stop.Token);
+            await new TailVerb(connections.Connect(server), server, output, Console.Error, TimeProvider.System).RunAsync(request, ct);
             return 0;
-
-            // The first signal lets the current line finish. If the reader is stuck, a second one ends the process.
-            void Stop(PosixSignalContext signal)
-            {
-                signal.Cancel = !stop.IsCancellationRequested;
-                stop.Cancel();
-            }
         }, Unreachable));
         return tail;
     }

@@ -30,6 +30,9 @@ internal static partial class CommandLine
     /// <summary>How long a verb that is interrupted may take to take away what it has half made.</summary>
     private static readonly TimeSpan s_cleaningTimeMax = TimeSpan.FromMinutes(1);
 
+    /// <summary>The same for a verb that streams rows. It cannot cancel a write to a pipe that is not being read.</summary>
+    private static readonly TimeSpan s_streamingStopTimeMax = TimeSpan.FromSeconds(3);
+
     /// <summary>By default, a value that starts with @, such as a key, would name a file of arguments.</summary>
     private static readonly ParserConfiguration s_parser = new() { ResponseFileTokenReplacer = null };
 
@@ -47,9 +50,12 @@ internal static partial class CommandLine
             : parsed.InvokeAsync(new()
             {
                 EnableDefaultExceptionHandler = true,
-                // A server hears signals by itself, and what only looks ends at once.
-                ProcessTerminationTimeout =
-                    parsed.CommandResult.Command.Name is "backup" or "restore" or "export" or "import" ? s_cleaningTimeMax : null,
+                ProcessTerminationTimeout = parsed.CommandResult.Command.Name switch
+                {
+                    "backup" or "restore" => s_cleaningTimeMax,
+                    "export" or "import" or "tail" => s_streamingStopTimeMax,
+                    _ => null, // A server hears signals by itself, and what only looks ends at once.
+                },
             }, ct);
     }
 
@@ -278,6 +284,7 @@ internal static partial class CommandLine
 
     private static async Task<int> GuardAsync(Func<Task<int>> verb, int unavailable = 1)
     {
+        await Task.Yield(); // A signal can end the process only after this method has returned its task, and a verb may block.
         try
         {
             return await verb();
