@@ -25,7 +25,7 @@ internal static partial class CommandLine
         new Command("collections", $"List the collections of a database with their rows, size, state and lag. {RowExitCodes}"),
         load,
         (_, server, address, database, ct) =>
-            new CollectionsVerb(server, address, database, Console.Out, Console.Error, TimeProvider.System).RunAsync(ct));
+            new CollectionsVerb(server, address, database, Console.Out, Errors, TimeProvider.System).RunAsync(ct));
 
     private static Command Export(Func<ParseResult, Settings> load)
     {
@@ -59,7 +59,7 @@ internal static partial class CommandLine
 
             // Rows on the terminal are their own progress.
             using var progress = Progress(isShown: path is not null || Console.IsOutputRedirected);
-            var verb = new ExportVerb(server, address, Console.Error, progress, TimeProvider.System) { Limit = rowsMax };
+            var verb = new ExportVerb(server, address, Errors, progress, TimeProvider.System) { Limit = rowsMax };
             return path is null ? await PrintRowsAsync(verb, request, ct) : await SaveRowsAsync(verb, request, path, progress, ct);
         });
     }
@@ -108,12 +108,12 @@ internal static partial class CommandLine
         {
             var name = parsed.GetRequiredValue(collection);
             var readerOptions = ImportOptions.Of(parsed.GetValue(options)!.Select(ParseImportOption));
-            var groups = LocalFiles.Find(parsed.GetRequiredValue(files), Console.Error);
+            var groups = LocalFiles.Find(parsed.GetRequiredValue(files), Errors);
             var server = new RestoreTarget(invoker, address, database, TimeProvider.System);
             var target = new ImportTarget(name, await server.DescribeAsync(name, ct));
             using var pool = new ThreadComputePool("import", threads: 1);
             using var progress = Progress(isShown: true);
-            var verb = new ImportVerb(server, target, groups, readerOptions, pool, progress, Console.Out, Console.Error);
+            var verb = new ImportVerb(server, target, groups, readerOptions, pool, progress, new EscapingWriter(Console.Out), Errors);
             await verb.RunAsync(ct);
             return 0;
         });
@@ -156,7 +156,7 @@ internal static partial class CommandLine
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
             {
-                await Console.Error.WriteLineAsync("minimilvus: interrupted");
+                await Errors.WriteLineAsync("minimilvus: interrupted");
                 return 1;
             }
         }, Unreachable));

@@ -41,7 +41,7 @@ internal static partial class CommandLine
                 : null;
             using var connections = new Connections(login, ClientCertificate.Load(parsed.GetValue(certificate), parsed.GetValue(key)));
             await using var output = StandardOutput.Open();
-            await new TailVerb(connections.Connect(server), server, output, Console.Error, TimeProvider.System).RunAsync(request, ct);
+            await new TailVerb(connections.Connect(server), server, output, Errors, TimeProvider.System).RunAsync(request, ct);
             return 0;
         }, Unreachable));
         return tail;

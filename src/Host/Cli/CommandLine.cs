@@ -36,6 +36,9 @@ internal static partial class CommandLine
     /// <summary>By default, a value that starts with @, such as a key, would name a file of arguments.</summary>
     private static readonly ParserConfiguration s_parser = new() { ResponseFileTokenReplacer = null };
 
+    /// <summary>Where every verb prints its errors and warnings.</summary>
+    private static EscapingWriter Errors => new(Console.Error);
+
     /// <summary>
     /// Parses and runs. Settings by their own keys (<c>--section.key VALUE</c>) are taken out first: the parser does not know them, and
     /// would take their values for a verb's arguments.
@@ -85,16 +88,16 @@ internal static partial class CommandLine
         var stray = parsed.UnmatchedTokens.FirstOrDefault(t => !t.StartsWith('-'));
         if (command.Subcommands.Count > 0 && (stray is not null || command is not RootCommand))
         {
-            await Console.Error.WriteLineAsync($"minimilvus: {Stray(command, stray)}");
+            await Errors.WriteLineAsync($"minimilvus: {Stray(command, stray)}");
             return 2;
         }
 
         foreach (var error in parsed.Errors)
         {
-            await Console.Error.WriteLineAsync($"minimilvus: {Describe(error)}");
+            await Errors.WriteLineAsync($"minimilvus: {Describe(error)}");
         }
 
-        await Console.Error.WriteLineAsync($"{PathOf(parsed.CommandResult)} --help shows the usage");
+        await Errors.WriteLineAsync($"{PathOf(parsed.CommandResult)} --help shows the usage");
         return 2;
     }
 
@@ -291,7 +294,7 @@ internal static partial class CommandLine
         }
         catch (MiniMilvusException e)
         {
-            await Console.Error.WriteLineAsync($"minimilvus: {e.Message}");
+            await Errors.WriteLineAsync($"minimilvus: {e.Message}");
             return e.Kind switch
             {
                 ErrorKind.Invalid or ErrorKind.NotFound => 2,
@@ -301,7 +304,7 @@ internal static partial class CommandLine
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            await Console.Error.WriteLineAsync($"minimilvus: {e.Message}"); // which names the file or folder
+            await Errors.WriteLineAsync($"minimilvus: {e.Message}"); // which names the file or folder
             return 1;
         }
     }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
@@ -12,7 +11,7 @@ namespace MiniMilvus.Maintenance.Commands;
 internal sealed record RowHistoryRequest(string Database, string Collection, string Key);
 
 /// <summary><c>minimilvus inspect log --collection C --key K</c>: prints the history of a row. Exits with 1 if it meets damage.</summary>
-internal static partial class RowHistoryVerb
+internal static class RowHistoryVerb
 {
     public static async Task<int> RunAsync(CommandContext command, RowHistoryRequest request, CancellationToken ct)
     {
@@ -144,12 +143,7 @@ internal static partial class RowHistoryVerb
     /// <summary>A JSON string, so that a key can neither control the terminal nor pass for another line.</summary>
     private static string Quote(string text)
     {
-        var escaped = Special().Replace(text, match => match.Value is "\"" or "\\"
-            ? $"\\{match.Value}"
-            : string.Create(CultureInfo.InvariantCulture, $"\\u{(int)match.Value[0]:x4}"));
-        return $"\"{escaped}\"";
+        var quoted = text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
+        return $"\"{EscapingWriter.Escape(quoted)}\"";
     }
-
-    [GeneratedRegex("""["\\\p{Cc}\p{Cf}\p{Zl}\p{Zp}]""")]
-    private static partial Regex Special();
 }

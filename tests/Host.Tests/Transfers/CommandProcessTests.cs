@@ -44,6 +44,19 @@ public sealed class CommandProcessTests(RestServer server) : IClassFixture<RestS
         }
     }
 
+    [Fact]
+    public async Task Control_characters_from_a_file_are_printed_as_escapes()
+    {
+        await _commands.PostAsync("collections/create", "keys", """ "dimension": 2, "idType": "VarChar", "params": {"max_length": 99} """);
+        const string Key = @"\u001b[2J\u202e\u000aimported 2 rows";
+        const string Row = $$"""{"id": "{{Key}}", "vector": [1, 1]}""";
+        using var command = Start("import", "keys", _commands.Save("rows.jsonl", Row, Row));
+
+        var errors = await command.StandardError.ReadToEndAsync(_deadline.Token);
+
+        Assert.Contains(Key, errors, StringComparison.Ordinal);
+    }
+
     private Process Start(params string[] arguments)
     {
         var program = Path.Combine(AppContext.BaseDirectory, "minimilvus.dll");
