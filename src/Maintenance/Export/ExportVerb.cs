@@ -36,21 +36,23 @@ internal sealed class ExportVerb(CallInvoker server, string address, TextWriter 
             _ => throw MiniMilvusException.Invalid($"--to: expected a file that ends in .jsonl or .parquet, found '{path}'"),
         };
 
-        var folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
+        RequireReplaceable(path);
+        var target = FollowLinks(Path.GetFullPath(path));
+        var folder = Path.GetDirectoryName(target)!;
         if (!Directory.Exists(folder))
         {
             throw MiniMilvusException.Invalid($"--to: the folder '{folder}' does not exist");
         }
 
         // An import of the folder skips a name that starts with a dot.
-        var partial = Path.Combine(folder, $".{Path.GetFileName(path)}.partial");
+        var partial = Path.Combine(folder, $".{Path.GetFileName(target)}.partial");
         var file = CreatePrivate(partial);
         try
         {
             var rows = await WriteAsync(request, schema => open(file, schema), ct);
             NativeMethods.FlushData(file.SafeFileHandle, partial);
             await file.DisposeAsync();
-            File.Move(partial, path, overwrite: true);
+            File.Move(partial, target, overwrite: true);
             NativeMethods.FlushFolder(folder);
             return rows;
         }
@@ -60,6 +62,38 @@ internal sealed class ExportVerb(CallInvoker server, string address, TextWriter 
             File.Delete(partial);
             throw;
         }
+    }
+
+    /// <summary>The rename would delete a named pipe or a device. Opening the path also lets the system reject an unsafe link.</summary>
+    private static void RequireReplaceable(string path)
+    {
+        try
+        {
+            // A pipe that is opened only for writing would wait for a reader.
+            using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+            if (file.Type != FileHandleType.RegularFile)
+            {
+                throw MiniMilvusException.Invalid(
+                    $"--to: expected a regular file, found the pipe or device '{path}'; omit --to and redirect the standard output");
+            }
+        }
+        catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            // There is nothing to replace.
+        }
+    }
+
+    /// <summary>Resolves the folders first, because a link's ".." is relative to its real folder.</summary>
+    private static string FollowLinks(string path)
+    {
+        if (Path.GetDirectoryName(path) is not { } parent)
+        {
+            return path;
+        }
+
+        var folder = FollowLinks(parent);
+        var entry = new FileInfo(Path.Combine(folder, Path.GetFileName(path)));
+        return entry.LinkTarget is { } link ? FollowLinks(Path.GetFullPath(link, folder)) : entry.FullName;
     }
 
     /// <summary>The rows may need a login, so other users of this machine cannot read them.</summary>

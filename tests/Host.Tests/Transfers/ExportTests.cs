@@ -165,6 +165,35 @@ public sealed class ExportTests(RestServer server) : IClassFixture<RestServer>, 
     }
 
     [Fact]
+    public async Task Export_to_a_link_replaces_the_file_that_it_names()
+    {
+        Tools.RequireLinux();
+        var target = _commands.Save("volume/rows.jsonl", "earlier");
+        Directory.CreateDirectory(_commands.PathOf("volume/release"));
+        File.CreateSymbolicLink(_commands.PathOf("volume/release/latest.jsonl"), "../rows.jsonl");
+        Directory.CreateSymbolicLink(_commands.PathOf("current"), "volume/release");
+        var link = _commands.PathOf("current/latest.jsonl");
+
+        Assert.Equal(0, await _commands.RunAsync("export", await FillAsync("linked"), "--to", link));
+
+        Assert.Equal(1000, (await File.ReadAllLinesAsync(target)).Length);
+        Assert.Equal("../rows.jsonl", new FileInfo(link).LinkTarget);
+    }
+
+    [Fact]
+    public async Task Export_to_a_named_pipe_is_rejected_and_leaves_the_pipe()
+    {
+        Tools.RequireLinux();
+        var pipe = Path.ChangeExtension(_commands.Save("other.txt"), "jsonl");
+        await Tools.RunAsync(TimeSpan.FromSeconds(30), "mkfifo", [pipe]);
+
+        Assert.Equal(2, await _commands.RunAsync("export", await FillAsync("piped"), "--to", pipe));
+
+        using var file = File.OpenHandle(pipe, FileMode.Open, FileAccess.ReadWrite);
+        Assert.Equal(FileHandleType.Pipe, file.Type);
+    }
+
+    [Fact]
     public async Task Export_of_a_collection_with_a_released_partition_fails()
     {
         var name = await FillAsync("partly");
