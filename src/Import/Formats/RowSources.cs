@@ -105,9 +105,12 @@ internal static partial class RowSources
     }
 
     /// <summary>Converts the row number in a message from zero-based within its chunk to one-based within its file.</summary>
-    public static MiniMilvusException InFile(MiniMilvusException error, long firstRow) => new(
+    public static MiniMilvusException InFile(MiniMilvusException error, long firstRow) => Renumber(error, row => firstRow + row + 1);
+
+    /// <summary>Replaces the row number in a message, if it has one.</summary>
+    public static MiniMilvusException Renumber(MiniMilvusException error, Func<int, long> numberOf) => new(
         error.Kind, error.Reason, RowNumber().Replace(
-            error.Message, m => $"row {long.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture) + firstRow + 1}", 1), error);
+            error.Message, m => $"row {numberOf(int.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture))}", 1), error);
 
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional Parquet package.</summary>
     private static async Task<IRowSource> OpenParquetAsync(Stream file, ImportFields fields, IComputePool pool, CancellationToken ct) =>

@@ -120,7 +120,17 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
         return await InsertAsync(request, ct);
     }
 
-    internal async Task<Timestamp> InsertAsync(InsertRequest request, CancellationToken ct)
+    internal async Task<Timestamp> InsertAsync(InsertRequest request, CancellationToken ct) =>
+        new((await SendAsync(request, request.NumRows, ct)).Timestamp);
+
+    /// <summary>Marks the insert as a dry run, and returns the number of rows that it would replace.</summary>
+    internal async Task<long> CheckAsync(InsertRequest request, CancellationToken ct)
+    {
+        DryRun.Mark(request);
+        return (await SendAsync(request, rowsInserted: 0, ct)).DeleteCnt;
+    }
+
+    private async Task<MutationResult> SendAsync(InsertRequest request, long rowsInserted, CancellationToken ct)
     {
         var began = time.GetTimestamp();
         for (var backoff = new Backoff(time, TimeSpan.FromMilliseconds(50), PauseMax); ;)
@@ -129,13 +139,13 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
             if (!answer.Status.Retriable || time.GetElapsedTime(began) > StallMax)
             {
                 Require(answer.Status);
-                if (answer.InsertCnt != request.NumRows)
+                if (answer.InsertCnt != rowsInserted)
                 {
                     throw MiniMilvusException.Internal(
-                        $"server {address}: expected {request.NumRows} rows inserted, found {answer.InsertCnt}");
+                        $"server {address}: expected {rowsInserted} rows inserted, found {answer.InsertCnt}");
                 }
 
-                return new Timestamp(answer.Timestamp);
+                return answer;
             }
 
             await backoff.WaitAsync(ct);

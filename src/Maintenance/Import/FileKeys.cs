@@ -20,6 +20,9 @@ internal sealed class FileKeys(ImmutableArray<string> paths, CoreField key)
 
     private long? _origin;
 
+    /// <summary>Whether some row had no key.</summary>
+    public bool HasGenerated => _origin is not null;
+
     /// <summary>Returns the chunk with a key for each row.</summary>
     /// <param name="firstRow">The number of rows that precede the chunk in its file.</param>
     public async ValueTask<RowChunk> CompleteAsync(RowChunk chunk, long firstRow, CancellationToken ct)

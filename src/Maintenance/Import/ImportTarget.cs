@@ -17,7 +17,7 @@ namespace MiniMilvus.Maintenance.Import;
 /// <summary>The collection of an import. It checks rows as the proxy will, and turns them into insert requests.</summary>
 internal sealed class ImportTarget
 {
-    /// <summary>Only the server knows its limits on sizes.</summary>
+    /// <summary>Only the server knows its limits on sizes, and applies them in a dry run.</summary>
     private readonly RowValidator _validator = new(new ProxyOptions { VarCharBytesMax = int.MaxValue, JsonBytesMax = int.MaxValue });
 
     private readonly DescribeCollectionResponse _described;
@@ -58,18 +58,20 @@ internal sealed class ImportTarget
     public ValidRows Check(RowChunk chunk, CancellationToken ct) =>
         _validator.Validate(_collection, FieldsOf(chunk), (uint)chunk.Rows, KeyRule.Given, isPartial: true, ct);
 
-    /// <summary>One request for each partition of the chunk.</summary>
-    public List<InsertRequest> Split(RowChunk chunk, CancellationToken ct)
+    /// <summary>One request for each partition of the chunk, with the positions of its rows in the chunk.</summary>
+    public List<(InsertRequest Request, int[] Rows)> Split(RowChunk chunk, CancellationToken ct)
     {
-        var partitions = PartitionsOf(chunk).Index().ToLookup(row => row.Item, row => row.Index);
-        if (partitions.Count == 1)
+        var partitions = PartitionsOf(chunk).Index()
+            .GroupBy(row => row.Item, row => row.Index, (name, rows) => (Name: name, Rows: rows.ToArray()))
+            .ToList();
+        if (partitions is [var only])
         {
-            return [Request(partitions.Single().Key, chunk.Rows, FieldsOf(chunk))];
+            return [(Request(only.Name, chunk.Rows, FieldsOf(chunk)), only.Rows)];
         }
 
-        var rows = Check(chunk, ct);
-        ImmutableArray<Column> columns = [rows.Keys!, .. rows.Columns];
-        return [.. partitions.Select(partition => Request(partition.Key, partition.Count(), Take(columns, [.. partition])))];
+        var valid = Check(chunk, ct);
+        ImmutableArray<Column> columns = [valid.Keys!, .. valid.Columns];
+        return [.. partitions.Select(part => (Request(part.Name, part.Rows.Length, Take(columns, part.Rows)), part.Rows))];
     }
 
     private RepeatedField<FieldData> Take(ImmutableArray<Column> columns, int[] rows)

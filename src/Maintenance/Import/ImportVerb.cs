@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
@@ -11,8 +12,9 @@ using MiniMilvus.Maintenance.Commands;
 namespace MiniMilvus.Maintenance.Import;
 
 /// <summary>
-/// <c>minimilvus import</c>: reads local files twice. The first pass checks every row, so that a bad file writes nothing. The second
-/// inserts them. Each row has a key and replaces itself (S17), so an interrupted import can be repeated.
+/// <c>minimilvus import</c>: reads local files twice. The first pass checks every row, here and in a dry run on the server, so that a
+/// bad file writes nothing. The second inserts them. Each row has a key and replaces itself (S17), so an interrupted import can be
+/// repeated.
 /// </summary>
 /// <param name="groups">The files, in the groups that are read together.</param>
 internal sealed class ImportVerb(
@@ -25,29 +27,46 @@ internal sealed class ImportVerb(
     private readonly SortedSet<string> _unfilled = new(StringComparer.Ordinal);
     private long _checked;
     private long _written;
+    private long _replaced;
 
     public async Task RunAsync(CancellationToken ct)
     {
-        var outcome = "nothing was written";
+        var isWriting = false;
         try
         {
             await CheckAsync(ct);
             await CreatePartitionsAsync(ct);
-            outcome = "repeat the command to finish it";
+            isWriting = true;
             await InsertAsync(ct);
         }
-        catch
+        catch (Exception e)
         {
             progress.Erase();
             var done = _written > 0 ? FormattableString.Invariant($" after {_written} of {_checked} rows") : "";
-            await errors.WriteLineAsync($"minimilvus: the import stopped{done}; {outcome}");
+            await errors.WriteLineAsync($"minimilvus: the import stopped{done}; {(isWriting ? AdviceFor(e) : "nothing was written")}");
             throw;
         }
 
         progress.Erase();
         await output.WriteLineAsync(FormattableString.Invariant($"imported {_written} rows into collection '{target.Name}'"));
+        if (_replaced > 0)
+        {
+            await output.WriteLineAsync(FormattableString.Invariant($"replaced {_replaced} rows that had the same keys"));
+        }
+
         await ListAsync("skipped columns", _skipped);
         await ListAsync("fields that a file did not fill", _unfilled);
+    }
+
+    /// <summary>A row that passed the check is rejected only if the collection, a privilege or a file has changed since.</summary>
+    private string AdviceFor(Exception error)
+    {
+        var isTransient = error is OperationCanceledException
+            or MiniMilvusException { Kind: ErrorKind.Unavailable or ErrorKind.OutcomeUnknown };
+        var advice = isTransient ? "repeat the command to finish it" : "it can be finished only after the following error is resolved";
+        return _keys.Any(keys => keys.HasGenerated)
+            ? $"{advice}. Do not edit or rename the files: their rows would get new keys, and be stored twice"
+            : advice;
     }
 
     private async Task CheckAsync(CancellationToken ct)
@@ -55,18 +74,15 @@ internal sealed class ImportVerb(
         using var keys = new RepeatedKeys();
         for (var group = 0; group < groups.Count; group++)
         {
-            await NamingFileAsync(group, async () =>
+            IReadOnlyList<string> unfilled = [];
+            await ForEachChunkAsync(group, async (chunk, firstRow) =>
             {
-                IReadOnlyList<string> unfilled = [];
-                await foreach (var (chunk, firstRow) in ReadAsync(group, ct))
-                {
-                    Check(chunk, new RowPlace(group, firstRow), keys, ct);
-                    unfilled = chunk.Unfilled;
-                    progress.Show($"checked {_checked:N0} rows, file {group + 1} of {groups.Count}");
-                }
-
-                _unfilled.UnionWith(unfilled);
-            });
+                Check(chunk, new RowPlace(group, firstRow), keys, ct);
+                await SendAsync(chunk, firstRow, async request => _replaced += await server.CheckAsync(request, ct), ct);
+                unfilled = chunk.Unfilled;
+                progress.Show($"checked {_checked:N0} rows, file {group + 1} of {groups.Count}");
+            }, ct);
+            _unfilled.UnionWith(unfilled);
         }
 
         if (keys.Find(ct) is var (key, first, second))
@@ -115,22 +131,11 @@ internal sealed class ImportVerb(
         }
     }
 
-    /// <summary>The next chunk is read while one is being written.</summary>
     private async Task InsertAsync(CancellationToken ct)
     {
         for (var group = 0; group < groups.Count; group++)
         {
-            await NamingFileAsync(group, async () =>
-            {
-                var writing = Task.CompletedTask;
-                await foreach (var (chunk, _) in ReadAsync(group, ct))
-                {
-                    await writing;
-                    writing = InsertAsync(chunk, ct);
-                }
-
-                await writing;
-            });
+            await ForEachChunkAsync(group, (chunk, firstRow) => SendAsync(chunk, firstRow, request => InsertAsync(request, ct), ct), ct);
         }
 
         if (_written != _checked)
@@ -139,13 +144,52 @@ internal sealed class ImportVerb(
         }
     }
 
-    private async Task InsertAsync(RowChunk chunk, CancellationToken ct)
+    private async Task InsertAsync(InsertRequest request, CancellationToken ct)
     {
-        foreach (var request in target.Split(chunk, ct))
+        await server.InsertAsync(request, ct);
+        _written += request.NumRows;
+        progress.Show($"imported {_written:N0} of {_checked:N0} rows");
+    }
+
+    /// <summary>Sends a request for each partition. The server counts the rows of a request, and the user those of the file.</summary>
+    private async Task SendAsync(RowChunk chunk, long firstRow, Func<InsertRequest, Task> send, CancellationToken ct)
+    {
+        foreach (var (request, rows) in target.Split(chunk, ct))
         {
-            await server.InsertAsync(request, ct);
-            _written += request.NumRows;
-            progress.Show($"imported {_written:N0} of {_checked:N0} rows");
+            try
+            {
+                await send(request);
+            }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
+            {
+                // A number beyond the request is part of a key or a value that the message quotes.
+                throw RowSources.Renumber(e, row => row < rows.Length ? firstRow + rows[row] + 1 : row);
+            }
+        }
+    }
+
+    /// <summary>The next chunk is read while the server has the current one. Errors name the file.</summary>
+    private async Task ForEachChunkAsync(int group, Func<RowChunk, long, Task> handle, CancellationToken ct)
+    {
+        var handling = Task.CompletedTask;
+        try
+        {
+            try
+            {
+                await foreach (var (chunk, firstRow) in ReadAsync(group, ct))
+                {
+                    await handling;
+                    handling = handle(chunk, firstRow);
+                }
+            }
+            finally
+            {
+                await handling;
+            }
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
+        {
+            throw new MiniMilvusException(e.Kind, e.Reason, $"{LocalFiles.NameOf(groups[group])}: {e.Message}", e);
         }
     }
 
@@ -159,18 +203,6 @@ internal sealed class ImportVerb(
         {
             yield return (await _keys[group].CompleteAsync(chunk, rows, ct), rows);
             rows += chunk.Rows;
-        }
-    }
-
-    private async Task NamingFileAsync(int group, Func<Task> work)
-    {
-        try
-        {
-            await work();
-        }
-        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
-        {
-            throw new MiniMilvusException(e.Kind, e.Reason, $"{LocalFiles.NameOf(groups[group])}: {e.Message}", e);
         }
     }
 

@@ -27,6 +27,12 @@ internal sealed class InsertHandler(
     public async ValueTask<MutationResult> InsertAsync(WriteCall call, InsertRequest request, bool mayReplace, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
+        if (DryRun.IsAskedBy(request))
+        {
+            return await WithCollectionAsync(
+                call.Database, request.CollectionName, request.SchemaTimestamp, c => CheckAsync(c, request, mayReplace, ct), ct);
+        }
+
         return await WithCollectionAsync(call.Database, request.CollectionName, request.SchemaTimestamp,
             c => call.ApplyAsync(c, keyed => InsertAsync(c, request, mayReplace, keyed, ct), ct), ct);
     }
@@ -35,8 +41,7 @@ internal sealed class InsertHandler(
         CollectionRecord collection, InsertRequest request, bool mayReplace, KeyedRequest? keyed, CancellationToken ct)
     {
         services.Emit(Station.InsertHandler, collection, request.NumRows);
-        var keyRule = AutoIdProperties.AllowsInsert(collection) || SuppliedKeys.AreIn(request) ? KeyRule.Either : KeyRule.BySchema;
-        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
+        var rows = Validate(collection, request, ct);
         services.Emit(Station.RowValidator, collection, rows.Count);
         await services.Generator.ReserveAsync(collection, rows.Keys, ct);
         var (keys, result) = rows.Keys is { } given ? (given, []) : await services.Generator.NewAsync(collection, rows.Count, keyed, ct);
@@ -57,6 +62,29 @@ internal sealed class InsertHandler(
         var done = await runner.RunAsync(collection, plan, keyed, ct);
         metrics.Inserted(keyed is { IsRepeat: true } ? 0 : batch.Count);
         return Result(keys, done.Tick, isUpsert: false);
+    }
+
+    /// <summary>Applies the limits and key rules of an insert, and writes nothing. The caller must find repeated keys itself.</summary>
+    private async ValueTask<MutationResult> CheckAsync(
+        CollectionRecord collection, InsertRequest request, bool mayReplace, CancellationToken ct)
+    {
+        var rows = Validate(collection, request, ct);
+        var keys = rows.Keys ?? throw MiniMilvusException.Invalid("dry run: expected the primary keys of the rows, found none");
+        var isNewPartition = request.PartitionName.Length > 0 && collection.Partitions.All(p => p.Name != request.PartitionName);
+        var write = new RowWrite(isNewPartition ? "" : request.PartitionName, Batch(collection, rows, keys), Result: []);
+        var claim = write.ClaimIn(collection, KeyGuard.ScopeOfInsert(collection, request.PartitionName, mayReplace));
+        services.Router.Route(collection, claim.Partition, write.Rows); // Checks the sizes.
+        return new MutationResult
+        {
+            Status = StatusMapper.Success(),
+            DeleteCnt = isNewPartition ? 0 : await services.Guard.CountReplacedAsync(collection, claim, ct),
+        };
+    }
+
+    private ValidRows Validate(CollectionRecord collection, InsertRequest request, CancellationToken ct)
+    {
+        var keyRule = AutoIdProperties.AllowsInsert(collection) || SuppliedKeys.AreIn(request) ? KeyRule.Either : KeyRule.BySchema;
+        return validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
     }
 
     public async ValueTask<MutationResult> UpsertAsync(WriteCall call, UpsertRequest request, CancellationToken ct)

@@ -38,6 +38,8 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
     [Theory]
     [InlineData("shape", """{"id": -1, "vector": [1]}""", "b.jsonl': row 16395")]
     [InlineData("length", """{"id": -1, "vector": [1, 1], "code": "too long"}""", "row 16395")]
+    [InlineData("document", """{"id": -1, "vector": [1, 1], "text": "LONG"}""", "row 16395")]
+    [InlineData("placed_document", """{"id": -1, "vector": [1, 1], "text": "LONG", "$partition": "new"}""", "row 16395")]
     [InlineData("twice", """{"id": 0, "vector": [1, 1]}""", "a.jsonl', row 1 and in file")]
     [InlineData("named", """{"id": 7, "vector": [1, 1], "$partition": "_default"}""", "found 7 in")]
     [InlineData("partition", """{"id": -1, "vector": [1, 1], "$partition": "no name"}""", "no name")]
@@ -47,6 +49,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
         await _commands.PostAsync("collections/create", name, """ "dimension": 2 """);
         await _commands.PostAsync("collections/fields/add", name,
             """ "schema": {"fieldName": "code", "dataType": "VarChar", "nullable": true, "elementTypeParams": {"max_length": 2}} """);
+        lastRow = lastRow.Replace("LONG", new string('x', 70_000), StringComparison.Ordinal);
         var first = _commands.Save("a.jsonl", Row(0));
         var second = _commands.Save("b.jsonl", Enumerable.Range(1, TwoChunks).Select(Row).Append(lastRow));
 
@@ -75,6 +78,76 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
             ],
             await _commands.ExportAsync("placed"));
         Assert.EndsWith("fields that a file did not fill: year\n", $"{_commands.Messages}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Corrected_file_with_generated_keys_is_stored_once_after_a_row_was_too_large_for_the_log()
+    {
+        await _commands.PostAsync("collections/create", "corrected", """ "dimension": 2, "autoId": true """);
+        await _commands.PostAsync("collections/fields/add", "corrected", """
+            "schema": {"fieldName": "pages", "dataType": "Array", "elementDataType": "VarChar", "nullable": true,
+              "elementTypeParams": {"max_length": 65535, "max_capacity": 100}}
+            """);
+        var almostFull = Pages(60);
+        var path = _commands.Save("rows.jsonl", almostFull, almostFull, Pages(1), Pages(100));
+
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync("corrected", path));
+        await _commands.ImportAsync("corrected", _commands.Save("rows.jsonl", almostFull, almostFull, Pages(1), Pages(2)));
+
+        Assert.Contains("row 4 takes", error.Message, StringComparison.Ordinal);
+        Assert.Equal(4, (await _commands.ExportAsync("corrected", fields: ["id"])).Length);
+
+        static string Pages(int count) =>
+            $$"""{"vector": [1, 1], "pages": {{JsonSerializer.Serialize(Enumerable.Repeat(new string('x', 60_000), count))}}}""";
+    }
+
+    [Theory]
+    [InlineData("load")]
+    [InlineData("release")]
+    public async Task Replaced_rows_are_counted_without_deleted_ones_and_those_of_other_partitions(string state)
+    {
+        await _commands.PostAsync("collections/create", state, """ "dimension": 2, "params": {"shardsNum": 2} """);
+        await _commands.ImportAsync(state, _commands.Save("a.jsonl", Enumerable.Range(0, 10).Select(Row)));
+        await _commands.PostAsync("entities/delete", state, """ "filter": "id in [6]" """);
+        await _commands.PostAsync($"collections/{state}", state);
+        var elsewhere = """{"id": 0, "vector": [1, 1], "$partition": "new"}""";
+
+        await _commands.ImportAsync(state, _commands.Save("b.jsonl", Enumerable.Range(5, 10).Select(Row).Append(elsewhere)));
+
+        Assert.Equal(
+            $"imported 10 rows into collection '{state}'\nimported 11 rows into collection '{state}'\n"
+                + "replaced 4 rows that had the same keys\n",
+            $"{_commands.Messages}");
+    }
+
+    [Fact]
+    public async Task Key_of_another_tenant_is_found_before_anything_is_written()
+    {
+        await CreateForTenantsAsync("tenants");
+        await _commands.ImportAsync("tenants", _commands.Save("acme.jsonl", TenantRow(7, "acme")));
+        var first = _commands.Save("a.jsonl", TenantRow(1, "zen"));
+        var second = _commands.Save("b.jsonl", TenantRow(2, "zen"), TenantRow(7, "zen"));
+
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync("tenants", first, second));
+
+        Assert.Matches("b.jsonl': .*row 2: key 7 belongs to", error.Message);
+        Assert.EndsWith("nothing was written\n", $"{_commands.Messages}", StringComparison.Ordinal);
+        Assert.Single(await _commands.ExportAsync("tenants"));
+    }
+
+    [Fact]
+    public async Task Rejection_after_the_check_does_not_advise_a_plain_repeat()
+    {
+        await CreateForTenantsAsync("raced");
+        _commands.Invoker = server.Invoker.Intercept(
+            new BeforeSecondInsert(() => _commands.PostAsync("entities/insert", "raced", $""" "data": [{TenantRow(7, "acme")}] """)));
+        string[] paths = [_commands.Save("a.jsonl", TenantRow(1, "zen")), _commands.Save("b.jsonl", TenantRow(7, "zen"))];
+
+        await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync("raced", paths));
+
+        Assert.Equal(
+            "minimilvus: the import stopped after 1 of 2 rows; it can be finished only after the following error is resolved\n",
+            $"{_commands.Messages}");
     }
 
     [Fact]
@@ -112,6 +185,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
         _commands.Invoker = server.Invoker.Intercept(new BeforeSecondInsert(() => throw new RpcException(Status.DefaultCancelled)));
         await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync(idType, path));
         Assert.Contains($"after {IRowSource.ChunkRows} of {TwoChunks} rows; repeat", $"{_commands.Messages}", StringComparison.Ordinal);
+        Assert.Contains("Do not edit", $"{_commands.Messages}", StringComparison.Ordinal);
 
         _commands.Invoker = server.Invoker;
         await _commands.ImportAsync(idType, _commands.Save("moved/rows.jsonl", rows));
@@ -178,6 +252,15 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
 
     private static string Row(int id) => $$"""{"id": {{id}}, "vector": [{{id}}, 1]}""";
 
+    private static string TenantRow(int id, string tenant) => $$"""{"id": {{id}}, "vector": [1, 1], "tenant": "{{tenant}}"}""";
+
+    private Task<JsonElement> CreateForTenantsAsync(string name) => _commands.PostAsync("collections/create", name, """
+        "indexParams": [{"fieldName": "vector", "metricType": "L2"}], "schema": {"fields": [
+          {"fieldName": "id", "dataType": "Int64", "isPrimary": true},
+          {"fieldName": "vector", "dataType": "FloatVector", "elementTypeParams": {"dim": 2}},
+          {"fieldName": "tenant", "dataType": "VarChar", "isPartitionKey": true, "elementTypeParams": {"max_length": 8}}]}
+        """);
+
     private sealed class BeforeSecondInsert(Func<Task> action) : Interceptor
     {
         private int _inserts;
@@ -190,7 +273,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
 
             async Task<TResponse> SendAsync()
             {
-                if (request is InsertRequest && ++_inserts == 2)
+                if (request is InsertRequest insert && !DryRun.IsAskedBy(insert) && ++_inserts == 2)
                 {
                     await action();
                 }

@@ -67,6 +67,18 @@ internal sealed class KeyGuard(
     public async ValueTask<IEnumerable<int>> FindTakenAsync(CollectionRecord collection, KeyClaim claim, CancellationToken ct) =>
         ConflictsOf(claim, await CheckAsync(collection, collection.Channels, claim, ct)).Select(conflict => conflict.Row);
 
+    /// <summary>For a dry run: the number of the claim's keys that have a row to replace. A rejection names the row of the claim.</summary>
+    public async ValueTask<int> CountReplacedAsync(CollectionRecord collection, KeyClaim claim, CancellationToken ct)
+    {
+        var checks = await CheckAsync(collection, collection.Channels, claim with { Scope = claim.Scope | KeyScope.OwnPartition }, ct);
+        if (ConflictsOf(claim, checks) is [var (row, scope), ..])
+        {
+            throw MiniMilvusException.Invalid($"row {row}: {Rejection(collection, claim, row, scope).Message}");
+        }
+
+        return ConflictsOf(claim with { Scope = KeyScope.OwnPartition }, checks).Distinct().Count();
+    }
+
     private static List<(int Row, KeyScope Scope)> ConflictsOf(KeyClaim claim, ShardCheck[] checks)
     {
         var owners = checks.SelectMany(check => check.Rows).ToLookup(stored => stored.Key, stored => stored.Owner);
