@@ -108,12 +108,12 @@ internal static partial class CommandLine
         {
             var name = parsed.GetRequiredValue(collection);
             var readerOptions = ImportOptions.Of(parsed.GetValue(options)!.Select(ParseImportOption));
-            var groups = LocalFiles.Find(parsed.GetRequiredValue(files), Errors);
+            var found = LocalFiles.Find(parsed.GetRequiredValue(files), Errors);
             var server = new RestoreTarget(invoker, address, database, TimeProvider.System);
             var target = new ImportTarget(name, await server.DescribeAsync(name, ct));
             using var pool = new ThreadComputePool("import", threads: 1);
             using var progress = Progress(isShown: true);
-            var verb = new ImportVerb(server, target, groups, readerOptions, pool, progress, new EscapingWriter(Console.Out), Errors);
+            var verb = new ImportVerb(server, target, found, readerOptions, pool, progress, new EscapingWriter(Console.Out), Errors);
             await verb.RunAsync(ct);
             return 0;
         });

@@ -86,6 +86,19 @@ internal static partial class RowSources
         }
     }
 
+    /// <summary>The columns that the folders of a path add to its rows. An error is Invalid.</summary>
+    public static ImmutableArray<FolderColumn> FolderColumnsOf(string path, CollectionSchema schema, ImportOptions options)
+    {
+        try
+        {
+            return new ImportFields(schema, options, [path]).Folders;
+        }
+        catch (FormatException e)
+        {
+            throw MiniMilvusException.Invalid($"'{path}': {e.Message}");
+        }
+    }
+
     /// <summary>Reads the next chunk. An error in the content is Invalid, with rows numbered from 1 within the file.</summary>
     /// <param name="firstRow">The number of rows read so far.</param>
     public static async ValueTask<RowChunk?> ReadAsync(IRowSource source, long firstRow, CancellationToken ct)

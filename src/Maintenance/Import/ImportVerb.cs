@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
@@ -16,13 +15,13 @@ namespace MiniMilvus.Maintenance.Import;
 /// bad file writes nothing. The second inserts them. Each row has a key and replaces itself (S17), so an interrupted import can be
 /// repeated.
 /// </summary>
-/// <param name="groups">The files, in the groups that are read together.</param>
 internal sealed class ImportVerb(
-    RestoreTarget server, ImportTarget target, IReadOnlyList<ImmutableArray<string>> groups, ImportOptions options, IComputePool pool,
-    ProgressLine progress, TextWriter output, TextWriter errors)
+    RestoreTarget server, ImportTarget target, LocalFiles files, ImportOptions options, IComputePool pool, ProgressLine progress,
+    TextWriter output, TextWriter errors)
 {
-    private readonly FileKeys[] _keys = [.. groups.Select(paths => new FileKeys(paths, target.Key))];
+    private readonly FileKeys[] _keys = [.. files.Groups.Select(paths => new FileKeys(paths, target.Key))];
     private readonly SortedSet<string> _partitions = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _fromFolders = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _skipped = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _unfilled = new(StringComparer.Ordinal);
     private long _checked;
@@ -34,6 +33,7 @@ internal sealed class ImportVerb(
         var isWriting = false;
         try
         {
+            CheckFolders();
             await CheckAsync(ct);
             await CreatePartitionsAsync(ct);
             isWriting = true;
@@ -54,6 +54,7 @@ internal sealed class ImportVerb(
             await output.WriteLineAsync(FormattableString.Invariant($"replaced {_replaced} rows that had the same keys"));
         }
 
+        await ListAsync("columns taken from folder names", _fromFolders);
         await ListAsync("skipped columns", _skipped);
         await ListAsync("fields that a file did not fill", _unfilled);
     }
@@ -69,10 +70,27 @@ internal sealed class ImportVerb(
             : advice;
     }
 
+    /// <summary>
+    /// A folder such as run=7 in an argument may be a partition of the data, or only the place where the files are kept. Unless it names a
+    /// field, nothing tells which.
+    /// </summary>
+    private void CheckFolders()
+    {
+        if (files.Named.SelectMany(ColumnsOf).FirstOrDefault(column => column.Target == ImportFields.DynamicKey) is { } unclear)
+        {
+            throw MiniMilvusException.Invalid($"the folder '{unclear.Folder}' would add the dynamic key '{unclear.Name}' to every row; "
+                + $"to omit it, pass --option skip_columns={unclear.Name}; to store it, import the folder above it, or add such a field");
+        }
+
+        _fromFolders.UnionWith(files.Groups.SelectMany(paths => ColumnsOf(paths[0])).Select(column => column.Name));
+
+        IEnumerable<FolderColumn> ColumnsOf(string path) => RowSources.FolderColumnsOf(path, target.FileSchema, options);
+    }
+
     private async Task CheckAsync(CancellationToken ct)
     {
         using var keys = new RepeatedKeys();
-        for (var group = 0; group < groups.Count; group++)
+        for (var group = 0; group < files.Groups.Count; group++)
         {
             IReadOnlyList<string> unfilled = [];
             await ForEachChunkAsync(group, async (chunk, firstRow) =>
@@ -80,7 +98,7 @@ internal sealed class ImportVerb(
                 Check(chunk, new RowPlace(group, firstRow), keys, ct);
                 await SendAsync(chunk, firstRow, async request => _replaced += await server.CheckAsync(request, ct), ct);
                 unfilled = chunk.Unfilled;
-                progress.Show($"checked {_checked:N0} rows, file {group + 1} of {groups.Count}");
+                progress.Show($"checked {_checked:N0} rows, file {group + 1} of {files.Groups.Count}");
             }, ct);
             _unfilled.UnionWith(unfilled);
         }
@@ -133,7 +151,7 @@ internal sealed class ImportVerb(
 
     private async Task InsertAsync(CancellationToken ct)
     {
-        for (var group = 0; group < groups.Count; group++)
+        for (var group = 0; group < files.Groups.Count; group++)
         {
             await ForEachChunkAsync(group, (chunk, firstRow) => SendAsync(chunk, firstRow, request => InsertAsync(request, ct), ct), ct);
         }
@@ -189,15 +207,15 @@ internal sealed class ImportVerb(
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
         {
-            throw new MiniMilvusException(e.Kind, e.Reason, $"{LocalFiles.NameOf(groups[group])}: {e.Message}", e);
+            throw new MiniMilvusException(e.Kind, e.Reason, $"{LocalFiles.NameOf(files.Groups[group])}: {e.Message}", e);
         }
     }
 
     private async IAsyncEnumerable<(RowChunk Chunk, long FirstRow)> ReadAsync(int group, [EnumeratorCancellation] CancellationToken ct)
     {
-        var paths = groups[group];
-        var files = paths.Select(LocalFiles.Open).ToList();
-        await using var source = await RowSources.OpenAsync(paths, files, target.FileSchema, options, pool, ct);
+        var paths = files.Groups[group];
+        var streams = paths.Select(LocalFiles.Open).ToList();
+        await using var source = await RowSources.OpenAsync(paths, streams, target.FileSchema, options, pool, ct);
         var rows = 0L;
         while (await RowSources.ReadAsync(source, rows, ct) is { } chunk)
         {
@@ -214,5 +232,6 @@ internal sealed class ImportVerb(
         }
     }
 
-    private string Describe(RowPlace place) => FormattableString.Invariant($"{LocalFiles.NameOf(groups[place.Group])}, row {place.Row}");
+    private string Describe(RowPlace place) =>
+        FormattableString.Invariant($"{LocalFiles.NameOf(files.Groups[place.Group])}, row {place.Row}");
 }

@@ -1,3 +1,4 @@
+using System.IO.Pipes;
 using System.Text.Json;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -6,6 +7,7 @@ using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Tests.Subscriptions;
 using MiniMilvus.Import.Formats;
+using MiniMilvus.Maintenance.Import;
 
 namespace MiniMilvus.Host.Tests.Transfers;
 
@@ -26,13 +28,52 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
         _commands.Save("out/tenant=zen/.part-0.csv.crc", "checksum");
         _commands.Save("out/_temporary/part-1.jsonl", Row(3));
         _commands.Save("out/_SUCCESS");
+        var twice = _commands.Save("out/rest.jsonl", Row(4));
 
-        await _commands.ImportAsync("folders", _commands.PathOf("out"), _commands.PathOf("out/tenant=acme/part-0.jsonl"));
+        await _commands.ImportAsync("folders", _commands.PathOf("out"), twice);
 
         Assert.Equal(
-            ["""{"id":1,"vector":[1.0,1.0],"tenant":"acme"}""", """{"id":2,"vector":[2.0,1.0],"tenant":"zen"}"""],
+            [
+                """{"id":1,"vector":[1.0,1.0],"tenant":"acme"}""",
+                """{"id":2,"vector":[2.0,1.0],"tenant":"zen"}""",
+                """{"id":4,"vector":[4.0,1.0]}""",
+            ],
             await _commands.ExportAsync("folders"));
-        Assert.Matches("^minimilvus: skipped '.*_temporary'.*\nimported 2 rows into collection 'folders'\n$", $"{_commands.Messages}");
+        Assert.Matches(
+            "^minimilvus: skipped '.*_temporary'.*\nimported 3 rows into collection 'folders'\ncolumns taken from folder names: tenant\n$",
+            $"{_commands.Messages}");
+    }
+
+    [Fact]
+    public async Task Folder_in_an_argument_fills_a_field_but_adds_no_dynamic_key()
+    {
+        await _commands.PostAsync("collections/create", "dated", """ "dimension": 2 """);
+        await _commands.PostAsync(
+            "collections/fields/add", "dated", """ "schema": {"fieldName": "year", "dataType": "Int64", "nullable": true} """);
+        var path = _commands.Save("run=7/year=2026/rows.jsonl", Row(1));
+
+        foreach (var argument in new[] { path, _commands.PathOf("run=7") })
+        {
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync("dated", argument));
+            Assert.Contains("skip_columns=run", error.Message, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(0, await _commands.RunAsync("import", "dated", path, "--option", "skip_columns=run"));
+        Assert.Equal(["""{"id":1,"vector":[1.0,1.0],"year":2026}"""], await _commands.ExportAsync("dated"));
+    }
+
+    [Fact]
+    public void Pipe_is_rejected_with_the_reason()
+    {
+        Tools.RequireLinux();
+        using var pipe = new AnonymousPipeServerStream(PipeDirection.Out);
+        foreach (var path in new[] { "-", $"/dev/fd/{pipe.GetClientHandleAsString()}" })
+        {
+            var error = Assert.Throws<MiniMilvusException>(() => LocalFiles.Find([path], TextWriter.Null));
+            Assert.Contains("reads its files twice", error.Message, StringComparison.Ordinal);
+        }
+
+        pipe.DisposeLocalCopyOfClientHandle();
     }
 
     [Theory]
