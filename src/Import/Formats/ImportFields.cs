@@ -51,12 +51,16 @@ internal sealed partial class ImportFields
         _byAnyCase = _fields.Index().Where(f => !IsGenerated(f.Item))
             .ToLookup(f => f.Item.Name, f => f.Index, StringComparer.OrdinalIgnoreCase);
         Unfilled = [.. _fields.Where(f => IsExpected(f) && !f.IsPrimaryKey).Select(f => f.Name)];
+        VectorBytes = _fields.Sum(f => VectorText.BitsOf(f.DataType) is { } bits ? (long)VectorText.DimOf(f) * bits / 8 : 0);
         Folders = FolderColumn.Of(paths, this, options.NullKey);
     }
 
     public ImmutableArray<FolderColumn> Folders { get; }
 
     public TextNumbers Numbers { get; }
+
+    /// <summary>The size of a row's dense vectors on the server, where a null takes as much as a vector.</summary>
+    public long VectorBytes { get; }
 
     /// <summary>The first of the columns whose values are not stored.</summary>
     public ImmutableArray<string> Skipped { get; private set; } = [];

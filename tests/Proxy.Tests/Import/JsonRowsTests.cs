@@ -7,6 +7,16 @@ namespace MiniMilvus.Proxy.Tests.Import;
 
 public sealed class JsonRowsTests
 {
+    [Fact]
+    public async Task Null_vectors_count_toward_the_size_of_a_chunk()
+    {
+        var schema = ImportReader.Schema("v:FloatVector?");
+        schema.Fields[0].TypeParams[0].Value = "32768";
+        var file = System.Text.Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("""{"v": null}""", 1000)));
+        await using var source = await new ImportReader(schema).OpenAsync(("a.jsonl", file));
+        Assert.Equal(IRowSource.ChunkBytes / (32768 * sizeof(float)), (await source.ReadAsync(default))!.Rows);
+    }
+
     [Theory]
     [InlineData("id:Int64", "")]
     [InlineData("id:Int64", "\uFEFF\r\n")]
