@@ -42,7 +42,8 @@ internal sealed class ParquetRows : IRowSource
             properties.EnableBufferedStream();
             properties.EnablePageChecksumVerification();
             properties.BufferSize = 1024 * 1024;
-            return new ParquetRows(file, pool, new ParquetFileReader(file, properties, leaveOpen: true), fields);
+            var patched = new PatchedStream(file, ParquetFooter.FindPatches(file));
+            return new ParquetRows(file, pool, new ParquetFileReader(patched, properties, leaveOpen: true), fields);
         }), ct);
 
     public async ValueTask<RowChunk?> ReadAsync(CancellationToken ct) => await _pool.RunAsync(() => Guard(Read), ct);

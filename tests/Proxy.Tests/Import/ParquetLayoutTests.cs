@@ -39,6 +39,21 @@ public sealed class ParquetLayoutTests
     }
 
     [Fact]
+    public async Task List_with_a_newer_annotation_such_as_vector_is_read_as_a_list()
+    {
+        var file = AnnotatedAsVector(convertedType: "1506");
+        Assert.Equal(["c=[1,0.5]"], await new ImportReader("c:FloatVector").ReadAsync(("a.parquet", file)));
+    }
+
+    [Fact]
+    public async Task Other_group_with_a_newer_annotation_is_rejected_by_name()
+    {
+        var file = AnnotatedAsVector(convertedType: "1502");
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => new ImportReader("c:FloatVector").ReadAsync(("a.parquet", file)));
+        Assert.StartsWith("column 'c': expected a supported type", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Chunk_is_bounded_by_decoded_size_when_a_dictionary_makes_the_file_small()
     {
         var file = Save(new Column<string>("c"), Enumerable.Repeat(new string('x', 50_000), 400).ToArray());
@@ -136,6 +151,17 @@ public sealed class ParquetLayoutTests
                 2, [1, 0], [0, 0], [new ByteArray(Marshal.UnsafeAddrOfPinnedArrayElement(bytes, 0), bytes.Length)]));
         GC.KeepAlive(bytes);
         return file;
+    }
+
+    /// <summary>In the footer, the logical type 3 (a list) becomes the type 20 with a length of 2. The converted type precedes it.</summary>
+    private static byte[] AnnotatedAsVector(string convertedType)
+    {
+        var plain = Save(new Column<float[]>("c"), new float[][] { [1, 0.5f] });
+        var list = Convert.FromHexString("15064c3c00");
+        var vector = Convert.FromHexString($"{convertedType}4c0c28150400");
+        var at = plain.AsSpan().IndexOf(list);
+        var footerLength = BitConverter.ToInt32(plain, plain.Length - 8) + vector.Length - list.Length;
+        return [.. plain[..at], .. vector, .. plain[(at + list.Length)..^8], .. BitConverter.GetBytes(footerLength), .. "PAR1"u8];
     }
 
     private static byte[] Save(Node column, Action<ColumnWriter> write, WriterPropertiesBuilder? settings = null)
