@@ -10,6 +10,8 @@ namespace MiniMilvus.Host.Tests.Transfers;
 public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) : IClassFixture<RestServer>, IDisposable
 {
     private static readonly string[] s_formats = ["jsonl", "parquet"];
+    private static readonly string[] s_plainTypes = [.. RandomField.Types.Except(["Array"])];
+    private static readonly string[] s_partTypes = [.. RandomField.ElementTypes, "FloatVector"];
 
     private readonly RowCommands _commands = new(server);
 
@@ -42,20 +44,40 @@ public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) 
         }
     }
 
-    [Fact]
+    [Theory]
+    [MemberData(nameof(Seeds))]
     [Trait("Speed", "Slow")]
-    public async Task Every_field_type_survives_both_formats_with_its_nulls()
+    public async Task Every_type_at_its_limits_survives_both_formats(int seed)
     {
-        var random = new Random(1);
-        var fields = RandomField.Types.Select(type => new RandomField(random, type, type, isNullable: true)).ToList();
-        var key = new { fieldName = "id", dataType = "Int64", isPrimary = true };
-        var schema = new { fields = fields.Select(object (field) => field.Definition).Prepend(key) };
-        var indexParams = RandomField.VectorTypes.Select(fieldName => new { fieldName, indexType = "AUTOINDEX" });
-        var data = Enumerable.Range(0, 200).Select(
-            id => fields.Select(field => (field.Name, field.ValueOrNull())).Append(("id", long.MaxValue - id)).ToDictionary());
-        await PostAsync("collections/create", new { collectionName = "types", schema, indexParams });
-        await PostAsync("entities/insert", new { collectionName = "types", data });
-        await AssertRoundTripsAsync("types");
+        var random = new Random(seed);
+        var values = new ExtremeValues(random);
+        var dim = seed % 4 == 0 ? ExtremeValues.Limits.DimMax : 8;
+        var isNullable = seed % 3 != 0;
+        var name = $"limits{seed}";
+        await CreateWithEveryTypeAsync(name, dim, isNullable);
+        try
+        {
+            long[] keys = [long.MinValue, long.MaxValue, .. Enumerable.Range(-1, dim > 8 ? 3 : 20)];
+            await _commands.PostAsync("entities/insert", name, $"\"data\": [{string.Join(',', keys.Select(Row))}]");
+            await AssertRoundTripsAsync(name);
+        }
+        finally
+        {
+            await _commands.PostAsync("collections/drop", name);
+        }
+
+        string Row(long key)
+        {
+            string[] members =
+            [
+                .. s_plainTypes.Select(type => Member(type, values.Of(type, dim))),
+                .. RandomField.ElementTypes.Select(type => Member($"{type}s", values.ArrayOf(type))),
+                Member("parts", values.Structs(s_partTypes)),
+            ];
+            return FormattableString.Invariant($"{{\"id\":{key},{string.Join(',', members)}{values.DynamicKeys()}}}");
+        }
+
+        string Member(string field, string value) => $"\"{field}\":{(isNullable && random.Next(4) == 0 ? "null" : value)}";
     }
 
     [Fact]
@@ -92,6 +114,39 @@ public sealed class RoundTripTests(RestServer server, ITestOutputHelper output) 
             FieldName = name,
             Type = DataType.Json,
             Scalars = new() { JsonData = new() { Data = { ByteString.CopyFromUtf8(text) } } },
+        };
+    }
+
+    /// <summary>Each field is named after its type, and has the largest capacity that the server allows.</summary>
+    private async Task CreateWithEveryTypeAsync(string collectionName, int dim, bool nullable)
+    {
+        object[] fields =
+        [
+            new { fieldName = "id", dataType = "Int64", isPrimary = true },
+            .. s_plainTypes.Select(type => new { fieldName = type, dataType = type, nullable, elementTypeParams = Parameters(type, dim) }),
+            .. RandomField.ElementTypes.Select(type => new
+            {
+                fieldName = $"{type}s",
+                dataType = "Array",
+                elementDataType = type,
+                nullable,
+                elementTypeParams = new Dictionary<string, int>(Parameters(type, dim))
+                {
+                    ["max_capacity"] = ExtremeValues.Limits.ArrayCapacityMax,
+                },
+            }),
+        ];
+        var parts = s_partTypes.Select(type => new { fieldName = type, dataType = type, elementTypeParams = Parameters(type, dim: 8) });
+        object[] structArrayFields = [new { name = "parts", nullable, typeParams = new { max_capacity = 2 }, fields = parts }];
+        var schema = new { enableDynamicField = true, fields, structArrayFields };
+        var indexParams = RandomField.VectorTypes.Append("parts[FloatVector]").Select(fieldName => new { fieldName });
+        await PostAsync("collections/create", new { collectionName, schema, indexParams });
+
+        static Dictionary<string, int> Parameters(string type, int dim) => type switch
+        {
+            "VarChar" => new() { ["max_length"] = ExtremeValues.Limits.VarCharBytesMax },
+            not "SparseFloatVector" when RandomField.VectorTypes.Contains(type) => new() { ["dim"] = dim },
+            _ => [],
         };
     }
 
