@@ -126,8 +126,7 @@ internal sealed class ImportVerb(
         var partitions = ImportTarget.PartitionsOf(chunk);
         for (var row = 0; row < chunk.Rows; row++)
         {
-            var partition = partitions[row] == CollectionRecord.DefaultPartition ? "" : partitions[row];
-            keys.Add(partition, RowBatch.KeyOf(column, row), before with { Row = before.Row + row + 1 });
+            keys.Add(partitions[row], RowBatch.KeyOf(column, row), before with { Row = before.Row + row + 1 });
         }
 
         _partitions.UnionWith(partitions.Distinct());

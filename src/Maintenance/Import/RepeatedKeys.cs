@@ -8,8 +8,9 @@ namespace MiniMilvus.Maintenance.Import;
 internal readonly record struct RowPlace(int Group, long Row);
 
 /// <summary>
-/// Finds a key that occurs twice in a partition, where the later row would replace the earlier. The keys are spread over temporary files by
-/// their hash, and only one of those is in memory at a time.
+/// Finds a key that occurs twice in a partition, where the later row would replace the earlier. A row that names no partition
+/// conflicts with those of every partition, as on the server (S21). The keys are spread over temporary files by their hash, and only one of
+/// those is in memory at a time.
 /// </summary>
 internal sealed class RepeatedKeys : IDisposable
 {
@@ -28,10 +29,12 @@ internal sealed class RepeatedKeys : IDisposable
     public (string Key, RowPlace First, RowPlace Second)? Find(CancellationToken ct)
     {
         var seen = new Dictionary<(string Partition, string Key), RowPlace>();
+        var seenAnywhere = new Dictionary<string, RowPlace>();
         foreach (var file in _buckets.OfType<BinaryWriter>().Select(bucket => bucket.BaseStream))
         {
             ct.ThrowIfCancellationRequested();
             seen.Clear();
+            seenAnywhere.Clear();
             var end = file.Position;
             file.Position = 0;
             using var reader = new BinaryReader(file, System.Text.Encoding.UTF8, leaveOpen: true);
@@ -39,10 +42,16 @@ internal sealed class RepeatedKeys : IDisposable
             {
                 var row = (Partition: reader.ReadString(), Key: reader.ReadString());
                 var place = new RowPlace(reader.ReadInt32(), reader.ReadInt64());
-                if (!seen.TryAdd(row, place))
+                var isRepeated = row.Partition.Length == 0
+                    ? seenAnywhere.TryGetValue(row.Key, out var earlier)
+                    : seen.TryGetValue(row, out earlier) || seen.TryGetValue(("", row.Key), out earlier);
+                if (isRepeated)
                 {
-                    return (row.Key, seen[row], place);
+                    return (row.Key, earlier, place);
                 }
+
+                seen.Add(row, place);
+                seenAnywhere.TryAdd(row.Key, place);
             }
         }
 

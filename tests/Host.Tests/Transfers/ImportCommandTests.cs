@@ -83,6 +83,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
     [InlineData("placed_document", """{"id": -1, "vector": [1, 1], "text": "LONG", "$partition": "new"}""", "row 16395")]
     [InlineData("twice", """{"id": 0, "vector": [1, 1]}""", "a.jsonl', row 1 and in file")]
     [InlineData("named", """{"id": 7, "vector": [1, 1], "$partition": "_default"}""", "found 7 in")]
+    [InlineData("unnamed", """{"id": 7, "vector": [1, 1], "$partition": "new"}""", "found 7 in")]
     [InlineData("partition", """{"id": -1, "vector": [1, 1], "$partition": "no name"}""", "no name")]
     [Trait("Speed", "Slow")]
     public async Task Bad_row_at_the_end_of_the_last_file_writes_nothing(string name, string lastRow, string message)
