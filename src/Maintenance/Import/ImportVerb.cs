@@ -180,7 +180,14 @@ internal sealed class ImportVerb(
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
             {
                 // A number beyond the request is part of a key or a value that the message quotes.
-                throw RowSources.Renumber(e, row => row < rows.Length ? firstRow + rows[row] + 1 : row);
+                var located = RowSources.Renumber(e, row => row < rows.Length ? firstRow + rows[row] + 1 : row);
+                if (located.Message != e.Message)
+                {
+                    throw located;
+                }
+
+                var range = FormattableString.Invariant($"rows {firstRow + rows[0] + 1} to {firstRow + rows[^1] + 1}");
+                throw new MiniMilvusException(e.Kind, e.Reason, $"{range}: {e.Message}", e);
             }
         }
     }

@@ -185,8 +185,9 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
             new BeforeSecondInsert(() => _commands.PostAsync("entities/insert", "raced", $""" "data": [{TenantRow(7, "acme")}] """)));
         string[] paths = [_commands.Save("a.jsonl", TenantRow(1, "zen")), _commands.Save("b.jsonl", TenantRow(7, "zen"))];
 
-        await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync("raced", paths));
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => _commands.ImportAsync("raced", paths));
 
+        Assert.Contains("b.jsonl': rows 1 to 1: ", error.Message, StringComparison.Ordinal);
         Assert.Equal(
             "minimilvus: the import stopped after 1 of 2 rows; it can be finished only after the following error is resolved\n",
             $"{_commands.Messages}");
