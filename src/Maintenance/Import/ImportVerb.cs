@@ -28,6 +28,8 @@ internal sealed class ImportVerb(
     private long _written;
     private long _replaced;
 
+    private bool HasGeneratedKeys => _keys.Any(keys => keys.HasGenerated);
+
     public async Task RunAsync(CancellationToken ct)
     {
         var isWriting = false;
@@ -54,6 +56,11 @@ internal sealed class ImportVerb(
             await output.WriteLineAsync(FormattableString.Invariant($"replaced {_replaced} rows that had the same keys"));
         }
 
+        if (HasGeneratedKeys)
+        {
+            await output.WriteLineAsync("derived keys from each file's name and content: an edited file would be imported as new rows");
+        }
+
         await ListAsync("columns taken from folder names", _fromFolders);
         await ListAsync("skipped columns", _skipped);
         await ListAsync("fields that a file did not fill", _unfilled);
@@ -65,7 +72,7 @@ internal sealed class ImportVerb(
         var isTransient = error is OperationCanceledException
             or MiniMilvusException { Kind: ErrorKind.Unavailable or ErrorKind.OutcomeUnknown };
         var advice = isTransient ? "repeat the command to finish it" : "it can be finished only after the following error is resolved";
-        return _keys.Any(keys => keys.HasGenerated)
+        return HasGeneratedKeys
             ? $"{advice}. Do not edit or rename the files: their rows would get new keys, and be stored twice"
             : advice;
     }

@@ -137,6 +137,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
         await _commands.ImportAsync("corrected", _commands.Save("rows.jsonl", almostFull, almostFull, Pages(1), Pages(2)));
 
         Assert.Contains("row 4 takes", error.Message, StringComparison.Ordinal);
+        Assert.EndsWith("an edited file would be imported as new rows\n", $"{_commands.Messages}", StringComparison.Ordinal);
         Assert.Equal(4, (await _commands.ExportAsync("corrected", fields: ["id"])).Length);
 
         static string Pages(int count) =>
