@@ -153,7 +153,7 @@ public sealed class ParquetLayoutTests
         return file;
     }
 
-    /// <summary>In the footer, the logical type 3 (a list) becomes the type 20 with a length of 2. The converted type precedes it.</summary>
+    /// <summary>In the footer, the logical type 3 (a list) becomes the type 20 of length 2, after the converted type.</summary>
     private static byte[] AnnotatedAsVector(string convertedType)
     {
         var plain = Save(new Column<float[]>("c"), new float[][] { [1, 0.5f] });
