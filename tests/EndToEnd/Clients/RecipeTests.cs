@@ -85,7 +85,7 @@ public sealed class RecipeTests : IAsyncLifetime
         await PostAsync("entities/upsert", $$"""{"collectionName": "books", "data": [{"id": {{FirstKey + 1900}}, "vector": [7, 7]}]}""");
         expected.RemoveAt(IndexOf(200));
         expected.RemoveAt(IndexOf(5000));
-        expected[IndexOf(1900)] = $$"""{"id":{{FirstKey + 1900}},"vector":[7,7],"$partition":"_default"}""";
+        expected[IndexOf(1900)] = $$"""{"id":{{FirstKey + 1900}},"vector":[7.0,7.0],"$partition":"_default"}""";
 
         await _shell.RunAsync(_undo[2], _undo[^2]);
         await AssertStopsAsync(_undo[^1].Replace("import books", "import missing"), "missing");
@@ -116,7 +116,7 @@ public sealed class RecipeTests : IAsyncLifetime
         await _shell.RunAsync(ManualShell.Blocks("docs/export.md"));
         await PostAsync("collections/load", """{"collectionName": "copy"}""");
         Assert.Equal(
-            Enumerable.Range(0, Rows).Select(i => $"{FirstKey + i} a\\b {i} {i}"),
+            Enumerable.Range(0, Rows).Select(i => $"{FirstKey + i} a\\b {i} {i}.0"),
             (await ExportAsync("copy")).Select(line => JsonNode.Parse(line)!)
                 .Select(row => $"{row["id"]} {row["text"]} {row["vector"]![0]}").Order(StringComparer.Ordinal));
         Assert.Equal(Original, await KeysAsync("copy"));
