@@ -41,7 +41,8 @@ internal sealed class InsertHandler(
         CollectionRecord collection, InsertRequest request, bool mayReplace, KeyedRequest? keyed, CancellationToken ct)
     {
         services.Emit(Station.InsertHandler, collection, request.NumRows);
-        var rows = Validate(collection, request, ct);
+        var keyRule = KeyRuleOf(collection, request);
+        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         services.Emit(Station.RowValidator, collection, rows.Count);
         await services.Generator.ReserveAsync(collection, rows.Keys, ct);
         var (keys, result) = rows.Keys is { } given ? (given, []) : await services.Generator.NewAsync(collection, rows.Count, keyed, ct);
@@ -68,7 +69,8 @@ internal sealed class InsertHandler(
     private async ValueTask<MutationResult> CheckAsync(
         CollectionRecord collection, InsertRequest request, bool mayReplace, CancellationToken ct)
     {
-        var rows = Validate(collection, request, ct);
+        var keyRule = KeyRuleOf(collection, request);
+        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         var keys = rows.Keys ?? throw MiniMilvusException.Invalid("dry run: expected the primary keys of the rows, found none");
         var isNewPartition = request.PartitionName.Length > 0 && collection.Partitions.All(p => p.Name != request.PartitionName);
         var write = new RowWrite(isNewPartition ? "" : request.PartitionName, Batch(collection, rows, keys), Result: []);
@@ -81,11 +83,8 @@ internal sealed class InsertHandler(
         };
     }
 
-    private ValidRows Validate(CollectionRecord collection, InsertRequest request, CancellationToken ct)
-    {
-        var keyRule = AutoIdProperties.AllowsInsert(collection) || SuppliedKeys.AreIn(request) ? KeyRule.Either : KeyRule.BySchema;
-        return validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
-    }
+    private static KeyRule KeyRuleOf(CollectionRecord collection, InsertRequest request) =>
+        AutoIdProperties.AllowsInsert(collection) || SuppliedKeys.AreIn(request) ? KeyRule.Either : KeyRule.BySchema;
 
     public async ValueTask<MutationResult> UpsertAsync(WriteCall call, UpsertRequest request, CancellationToken ct)
     {
