@@ -123,6 +123,7 @@ public sealed class ImportCommandTests(RestServer server) : IClassFixture<RestSe
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Corrected_file_with_generated_keys_is_stored_once_after_a_row_was_too_large_for_the_log()
     {
         await _commands.PostAsync("collections/create", "corrected", """ "dimension": 2, "autoId": true """);
