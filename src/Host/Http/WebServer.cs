@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Grpc.AspNetCore.Server.Model;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -136,13 +137,14 @@ internal sealed class WebServer : IAsyncDisposable
             builder.Services.Configure<SocketTransportOptions>(StreamLimits.Set);
         }
 
+        var memoryBytes = MemoryShares.BytesMax(Options, ProcessMemory.AvailableBytes);
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(new TransportBlocks(memoryBytes / 32));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Listen(_settings.Address, Options.GrpcPort, _settings.Api.Use);
             kestrel.Listen(_settings.Address, Options.HttpPort, l => l.Protocols = HttpProtocols.Http1);
             _settings.Policy.Listen(kestrel);
             _settings.Api.ListenToHttp1(kestrel);
-            var memoryBytes = MemoryShares.BytesMax(Options, ProcessMemory.AvailableBytes);
             StreamLimits.Set(kestrel.Limits, servesClients: Options.Has(Roles.Proxy), memoryBytes, _process.Memory.Messages);
         });
     }

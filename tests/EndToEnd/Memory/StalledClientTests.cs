@@ -1,4 +1,6 @@
 using System.Text.Json;
+using Grpc.Core;
+using Grpc.Net.Client;
 using MiniMilvus.Client;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Subscriptions;
@@ -73,6 +75,24 @@ public sealed class StalledClientTests(SmallServer server) : IClassFixture<Small
 
             Assert.Equal(Enumerable.Range(0, SmallServer.Rows).Select(id => (long)id), ids);
         }));
+        await server.AssertReleasedAsync();
+    }
+
+    /// <summary>The stalled clients come first, because the transport's buffers must not outlast them.</summary>
+    [Theory]
+    [InlineData(16, false)] // The unread ones must not use up the connection's window.
+    [InlineData(80, true)]
+    public async Task Large_requests_on_one_connection_take_turns(int count, bool isCompressed)
+    {
+        await SurvivesAsync(clients => clients.StartGrpcAsync(400, Milvus + "Query", QueryOf(rows: 40)));
+        var options = new GrpcChannelOptions { HttpHandler = Http2Handler.Create(), DisposeHttpClient = true };
+        using var channel = GrpcChannel.ForAddress($"http://{server.Process.GrpcAddress}", options);
+        var client = new MilvusService.MilvusServiceClient(channel);
+        var request = new HasCollectionRequest { CollectionName = Docs, Base = new() { Properties = { ["pad"] = new('x', 5 << 20) } } };
+        Metadata headers = isCompressed ? [new("grpc-internal-encoding-request", "gzip")] : [];
+        var calls = Enumerable.Range(0, count).Select(_ => client.HasCollectionAsync(request, headers).ResponseAsync);
+        var answers = await Task.WhenAll(calls).WaitAsync(TimeSpan.FromMinutes(3));
+        Assert.All(answers, answer => Assert.True(answer.Value, answer.Status.Reason));
         await server.AssertReleasedAsync();
     }
 
