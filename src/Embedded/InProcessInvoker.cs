@@ -31,6 +31,7 @@ internal sealed class InProcessInvoker(RoleHost roles, TimeProvider time) : Call
         Enter();
         var response = ThreadPoolWork.Run(() => CallAsync(method, options, async context =>
         {
+            using var memory = roles.Process.Memory.Messages.BeginCall(disconnect: static () => { });
             var handler = Handler<UnaryServerMethod<TRequest, TResponse>>(method);
             var result = await handler(Copy(request, method.RequestMarshaller, TransportLimits.RequestBytesMax), context)
                 .ConfigureAwait(false);

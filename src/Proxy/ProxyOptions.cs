@@ -57,9 +57,6 @@ public sealed record ProxyOptions
     /// <summary>Searches of one hybrid search at most.</summary>
     public int SubSearchesMax { get; init; } = 1024;
 
-    /// <summary>The intermediate results and highlights of one search request: as much as the largest response.</summary>
-    internal long SearchBytesMax { get; init; } = 512 << 20;
-
     /// <summary>Files of one import at most.</summary>
     public int ImportFilesMax { get; init; } = 1024;
 

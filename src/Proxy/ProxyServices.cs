@@ -45,7 +45,7 @@ internal static class ProxyServices
         var changes = new AccessChanges(catalog, given.Access, coordinator);
         var counter = new RowCounter(catalog, timestamps, retriever);
         return new ProxyHandlers(
-            new RpcGuard(given.Catalog, time, metrics, given.Stations, given.Loggers.CreateLogger<MilvusGrpcService>()),
+            new RpcGuard(given.Catalog, given.Room, time, metrics, given.Stations, given.Loggers.CreateLogger<MilvusGrpcService>()),
             catalogGuard,
             new DatabaseRestrictions(given.Catalog),
             (database, request, key, convert, mayRepeatIn) =>
@@ -65,12 +65,12 @@ internal static class ProxyServices
             new FiguresHandler(catalog, new CollectionTable(given.AskOpenShards, options, time)),
             new SegmentHandler(catalog, given.QueryNodes),
             new ResourceGroupHandler(catalog, schemas),
-            new InsertHandler(plans, new RowValidator(options), runner, locks, coordinator, metrics),
+            new InsertHandler(plans, new RowValidator(options), runner, locks, coordinator, given.Room, metrics),
             new DeleteHandler(plans, runner, locks, coordinator, metrics),
-            new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
-            new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
+            new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.Room, options),
+            new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.Room, options),
             new QueryHandler(catalog, catalogGuard, timestamps, retriever, options),
-            new AnalyzerHandler(catalog),
+            new AnalyzerHandler(catalog, given.Room),
             new FlushHandler(catalog, streaming, coordinator, time),
             new CompactionHandler(catalog, coordinator),
             new ImportHandler(catalog, given.Access.FormerOwners, coordinator, given.Imports, options),

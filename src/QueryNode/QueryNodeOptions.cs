@@ -118,7 +118,7 @@ public sealed record QueryNodeOptions
     /// <summary>The maximum number of rows that this node returns for one scalar query, counting those that the offset skips.</summary>
     public int RetrieveRowsMax { get; init; } = 4_000_000;
 
-    /// <summary>The maximum size of the vectors in a result. Text and JSON are limited only by the message size.</summary>
+    /// <summary>The maximum size of the vectors in a result. Text and JSON are limited by memory and the message size.</summary>
     [Range(1024, MessageBytesMax)]
     public int ResultBytesMax { get; init; } = 100 << 20;
 

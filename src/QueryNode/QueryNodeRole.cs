@@ -293,6 +293,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     private CompiledFilter? CompileEncoded(byte[] encoded, CollectionSchema schema)
     {
+        const long compiledBytesPerByte = 12;
+        new ScratchMemory(_reads.Messages.Current).Add(compiledBytesPerByte * encoded.Length);
         return encoded.Length > PlanCache<CompiledFilter>.KeyLengthMax
             ? Decode()
             : _filters.GetOrParse(schema, [Encoding.Latin1.GetString(encoded)], Decode);

@@ -13,7 +13,7 @@ public sealed class MessageRoomTests
     /// <summary>Has 60 MiB for messages, which is 20 MiB with their copies, and 32 MiB in each other quota.</summary>
     private readonly MessageRoom _room;
 
-    public MessageRoomTests() => _room = new MessageRoom(180 * MiB, _time);
+    public MessageRoomTests() => _room = new MessageRoom(180 * MiB, _time) { CallBytesMax = 400 * MiB };
 
     [Fact]
     public async Task Large_messages_wait_in_turn_until_there_is_room_with_their_copies()
@@ -138,7 +138,7 @@ public sealed class MessageRoomTests
         Begin();
         var stream = _room.BeginStream();
         Assert.True(stream.TryAdd(MiB));
-        await stream.ReserveInAdvanceAsync(2 * MiB, default);
+        await stream.ReserveInAdvanceAsync(6 * MiB, presentBytes: 0, default);
         await _room.Current.ReserveMessageAsync(2 * MiB, default);
         Assert.Equal((7 * MiB, 0), (_room.Streams.Used, _room.Messages.Used));
         stream.ReleaseMessages();
@@ -154,6 +154,77 @@ public sealed class MessageRoomTests
         await ended.Reserved;
         await ended.Call.ReserveMessageAsync(MiB, default);
         Assert.Equal(0, _room.ReservedBytes);
+    }
+
+    [Fact]
+    public async Task Call_that_could_never_fit_is_rejected_without_waiting_and_for_good()
+    {
+        var (call, _) = Reserve(100 * MiB);
+        await call.ReserveAsync(99 * MiB, presentBytes: 0, default);
+        AssertTooLarge(() => _ = call.ReserveAsync(2 * MiB, presentBytes: 0, default).AsTask());
+        AssertTooLarge(() => Reserve(134 * MiB));
+        Assert.False(_room.Messages.IsWaitedFor);
+    }
+
+    [Fact]
+    public async Task Reservations_that_wait_together_count_together()
+    {
+        Reserve(20 * MiB);
+        var (call, waiting) = Reserve(100 * MiB);
+        AssertTooLarge(() => _ = call.ReserveMessageAsync(100 * MiB, default).AsTask());
+        _time.Advance(MessageRoom.WaitMax);
+        await AssertRejectedAsync(waiting);
+    }
+
+    [Fact]
+    public async Task Estimate_above_the_limit_is_cut_down_and_rejects_nothing()
+    {
+        var call = Begin();
+        await call.ReserveInAdvanceAsync(1000 * MiB, presentBytes: 0, default);
+        await call.ReserveAsync(399 * MiB, presentBytes: 0, default);
+        Assert.Equal(400 * MiB, _room.ReservedBytes);
+    }
+
+    [Fact]
+    public async Task Request_that_has_been_read_does_not_wait_for_the_copies_of_its_rows()
+    {
+        var call = Begin();
+        await call.ReserveRequestAsync(5 * MiB, presentBytes: 0, default);
+        Assert.False(Reserve(10 * MiB).Reserved.IsCompleted);
+        Assert.True(call.ReserveMessageAsync(5 * MiB, default).AsTask().IsCompletedSuccessfully);
+    }
+
+    [Fact]
+    public void Step_is_stopped_as_it_outgrows_the_limit_or_the_free_memory()
+    {
+        var first = new ScratchMemory(Begin());
+        first.GrowTo(55 * MiB);
+        var second = new ScratchMemory(Begin());
+        second.GrowTo(8 * MiB);
+        Assert.True(Assert.Throws<MiniMilvusException>(() => second.Add(MiB)).IsRetriable);
+        first.GrowTo(399 * MiB);
+        AssertTooLarge(() => first.Add(9 * MiB));
+    }
+
+    [Fact]
+    public async Task Steps_of_one_call_reuse_their_memory()
+    {
+        var step = new ScratchMemory(Begin());
+        for (var i = 0; i < 3; i++)
+        {
+            step.GrowTo(300 * MiB);
+            step.Add(MiB);
+            await step.SettleAsync(default);
+            step.Release();
+        }
+
+        Assert.Equal(301 * MiB, _room.Messages.Used);
+    }
+
+    private static void AssertTooLarge(Action reserve)
+    {
+        var error = Assert.Throws<MiniMilvusException>(reserve);
+        Assert.Equal((false, ErrorReason.MessageTooLarge), (error.IsRetriable, error.Reason));
     }
 
     private static async Task AssertRejectedAsync(Task reserving)

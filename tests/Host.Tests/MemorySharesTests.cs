@@ -16,13 +16,22 @@ public sealed class MemorySharesTests
         Assert.Equal(300 * MiB, MemoryShares.BytesMax(new HostOptions { MemoryBytesMax = 300 * MiB }, 1000 * MiB));
     }
 
+    [Theory]
+    [InlineData(0, 256, 128)]
+    [InlineData(0, 8192, 4096)]
+    [InlineData(396, 8192, 200)]
+    [InlineData(32, 8192, 64)]
+    [InlineData(8192, 256, 128)]
+    public void One_call_fits_both_the_heap_and_the_memory_limit(long limit, long heap, long expected) =>
+        Assert.Equal(expected * MiB, MemoryShares.CallBytesMax(new HostOptions { MemoryBytesMax = limit * MiB }, heap * MiB));
+
     [Fact]
     public void On_a_small_machine_the_parts_together_stay_within_the_whole()
     {
         var whole = 384 * MiB;
         var fitted = MemoryShares.Fit(new HostOptions(), whole);
         var (query, data) = (fitted.QueryNode, fitted.DataNode);
-        Assert.True(query.GrowingBytesMax + data.BufferBytesMax + fitted.StreamingNode.TailBufferBytes + query.ResultBytesMax <= whole);
+        Assert.True(query.GrowingBytesMax + data.BufferBytesMax + fitted.StreamingNode.TailBufferBytes <= whole * 2 / 3);
         Assert.True(data.BufferBytesMax >= fitted.StreamingNode.SegmentBytesMax, "a segment must fit into the buffers");
         Assert.True(data.SealPressureBytes < data.BufferBytesMax, "seals must be asked for before the buffers are full");
         Assert.True(fitted.Coordinator.CollectionsMax * 11_000L <= whole / 2, "the catalog must fit too");

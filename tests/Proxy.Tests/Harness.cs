@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Figures;
 using MiniMilvus.Proxy.Grpc;
@@ -21,7 +22,7 @@ internal sealed class Harness : IAsyncDisposable
     private readonly Task _view;
     private readonly ProxyRole _role;
 
-    public Harness(ProxyOptions? options = null, Func<Harness, IQueryRouter>? router = null)
+    public Harness(ProxyOptions? options = null, Func<Harness, IQueryRouter>? router = null, MessageRoom? room = null)
     {
         Meta = new MemoryMetaStore(Time);
         Coordinator = new DdlCoordinator(Meta) { Oracle = FakeCoordinator.OracleOf(Time) };
@@ -36,6 +37,7 @@ internal sealed class Harness : IAsyncDisposable
                 ?? new ProxyOptions())
         {
             Log = Log,
+            Room = room ?? MessageRoom.Unbounded,
             ReadDeploymentId = _ => new(DeploymentId),
             AskOpenShards = (address, request) => AskOpenShards(address, request),
         });

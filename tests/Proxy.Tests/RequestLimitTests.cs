@@ -16,24 +16,6 @@ public sealed class RequestLimitTests // (Q11)
     private static readonly CancellationToken s_cancelled = new(canceled: true);
 
     [Fact]
-    public async Task Hybrid_search_stops_when_its_results_exceed_the_budget()
-    {
-        await using var world = new Harness(new ProxyOptions { SearchBytesMax = 1000 });
-        await world.LoadedAsync(Create("c", fields: [Int64Key(), Vector()]));
-        Ok((await world.Service.Insert(Rows("c", 1, 10), world.Call())).Status);
-        var request = new HybridSearchRequest { CollectionName = "c", RankParams = { Pair("limit", "1"), Pair("strategy", "rrf") } };
-        request.Requests.AddRange(Enumerable.Repeat(SearchOf("c", [0, 1], 10), 100));
-        var answer = await world.Service.HybridSearch(request, world.Call());
-        Assert.Contains("exceed 1000 bytes", answer.Status.Reason, StringComparison.Ordinal);
-        Assert.InRange(world.Node.Searches.Count, 2, 13);
-
-        world.Node.Searches.Clear();
-        request.Requests[0].Dsl = "id > 0";
-        Assert.Contains("exceed 1000", (await world.Service.HybridSearch(request, world.Call())).Status.Reason, StringComparison.Ordinal);
-        Assert.Empty(world.Node.Searches);
-    }
-
-    [Fact]
     public async Task Insert_is_rejected_before_its_omitted_fields_are_filled_in()
     {
         await using var world = new Harness(new ProxyOptions { RequestBytesMax = 10_000 });
@@ -47,15 +29,6 @@ public sealed class RequestLimitTests // (Q11)
     {
         var shapes = new FieldData { Type = DataType.Geometry, Scalars = new() { GeometryWktData = new() { Data = { "POINT (1 1)" } } } };
         Assert.Throws<OperationCanceledException>(() => TextValues.Parse(shapes, NodaTime.DateTimeZone.Utc, s_cancelled));
-    }
-
-    [Fact]
-    public async Task Highlight_tags_count_toward_the_budget()
-    {
-        await using var world = new Harness(new ProxyOptions { SearchBytesMax = 1000 });
-        var request = await HighlighterTests.RequestAsync(
-            world, "my second test doc", HighlightType.Lexical, $"{{'highlight_search_text':true,'pre_tags':['{new string('x', 200)}']}}");
-        Assert.Contains("exceed 1000 bytes", (await world.Service.Search(request, world.Call())).Status.Reason, StringComparison.Ordinal);
     }
 
     [Fact]

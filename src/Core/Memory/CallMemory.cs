@@ -5,12 +5,16 @@ namespace MiniMilvus.Core.Memory;
 
 /// <summary>
 /// What one call has reserved in the <see cref="MessageRoom"/>. It is thread-safe. Once disposed, it grants everything and reserves
-/// nothing, so background work that a call has started is not affected by it.
+/// nothing, so background work that a call has started is not affected by it. A reservation that would take the call above
+/// <see cref="MessageRoom.CallBytesMax"/> is rejected without waiting, with an error that is not retriable.
 /// </summary>
 public sealed class CallMemory : IDisposable
 {
     /// <summary>A message is in memory as received or sent, as an object, and as columns.</summary>
     internal const int Copies = 3;
+
+    /// <summary>The rows of a write are copied five more times on their way through the log, and each has objects of its own.</summary>
+    private const int RequestCopies = 9;
 
     /// <summary>The call's own objects, and the end of its response, which the transport may hold a little longer.</summary>
     internal const int OverheadBytes = 16 << 10;
@@ -28,8 +32,11 @@ public sealed class CallMemory : IDisposable
     /// <summary>The part of <see cref="_bytes"/> that <see cref="ReleaseMessages"/> releases.</summary>
     private long _messageBytes;
 
-    /// <summary>The part of <see cref="_messageBytes"/> that no message has used yet.</summary>
+    /// <summary>What is reserved but not in use. The next reservations take it first.</summary>
     private long _advanceBytes;
+
+    /// <summary>What the call is waiting for.</summary>
+    private long _awaitedBytes;
 
     private bool _isWaiting;
     private volatile bool _isDisconnected;
@@ -55,28 +62,39 @@ public sealed class CallMemory : IDisposable
 
     private bool IsAlone => _bytes > 0 && Quota.Used == _bytes;
 
-    /// <summary>Reserves memory for a message and its copies, until the call ends. Throws the retriable error if there is none.</summary>
-    /// <param name="presentBytes">What the message takes already, and keeps while the call waits.</param>
-    public ValueTask ReserveMessageAsync(long messageBytes, long presentBytes, CancellationToken ct)
+    private long ReservedBytes => _messageBytes + _awaitedBytes + _small.Bytes;
+
+    /// <summary>Reserves memory until the call ends. Throws the retriable error if other calls keep it.</summary>
+    /// <param name="presentBytes">The part that is allocated already, and stays while the call waits.</param>
+    public ValueTask ReserveAsync(long bytes, long presentBytes, CancellationToken ct)
     {
-        var bytes = Copies * messageBytes;
         if (_isDisposed || bytes == 0)
         {
             return default;
         }
 
-        lock (_lock)
-        {
-            var advanced = Math.Min(bytes, _advanceBytes);
-            _advanceBytes -= advanced;
-            bytes -= advanced;
-        }
-
-        return bytes == 0 || TryAddSmall(bytes) ? default : AddMessageAsync(bytes, presentBytes, ct);
+        var missing = UseAdvance(bytes);
+        return missing == 0 || TryAddSmall(missing) ? default : AddMessageAsync(missing, presentBytes, ct);
     }
+
+    /// <summary>Reserves memory for a message and its copies.</summary>
+    /// <param name="presentBytes">What the message takes already, and keeps while the call waits.</param>
+    public ValueTask ReserveMessageAsync(long messageBytes, long presentBytes, CancellationToken ct) =>
+        ReserveAsync(Copies * messageBytes, presentBytes, ct);
 
     /// <summary>Reserves memory for a message that has not been built yet.</summary>
     public ValueTask ReserveMessageAsync(long messageBytes, CancellationToken ct) => ReserveMessageAsync(messageBytes, 0, ct);
+
+    /// <summary>
+    /// Reserves memory for a request that has not been read, and in advance what its handler usually needs. Once it has been read, a
+    /// large request could not wait for more.
+    /// </summary>
+    public async ValueTask ReserveRequestAsync(long requestBytes, long presentBytes, CancellationToken ct)
+    {
+        RequireFits(Copies * requestBytes);
+        await ReserveInAdvanceAsync(RequestCopies * requestBytes, presentBytes, ct);
+        await ReserveMessageAsync(requestBytes, ct);
+    }
 
     /// <summary>Waits for the client to send a request.</summary>
     public ClientTransfer? BeginReceive() => _isDisposed ? null : new ClientTransfer(_room, this);
@@ -116,18 +134,58 @@ public sealed class CallMemory : IDisposable
         _disconnect();
     }
 
-    /// <summary>Reserves memory for the next messages, so that their reservations need not wait at a worse moment.</summary>
-    internal async ValueTask ReserveInAdvanceAsync(long messageBytes, CancellationToken ct)
+    /// <summary>
+    /// Reserves memory so that the next reservations need not wait at a worse moment. The size is only an estimate, so it is cut down to
+    /// what the call may have instead of being rejected.
+    /// </summary>
+    internal async ValueTask ReserveInAdvanceAsync(long bytes, long presentBytes, CancellationToken ct)
+    {
+        bytes = Math.Min(bytes, _room.CallBytesMax - ReservedBytes);
+        if (_isDisposed || bytes <= 0)
+        {
+            return;
+        }
+
+        if (!TryAddSmall(bytes))
+        {
+            await AddMessageAsync(bytes, presentBytes, ct);
+        }
+
+        KeepInAdvance(bytes);
+    }
+
+    /// <summary>Like <see cref="ReserveAsync"/>, for a step that cannot wait.</summary>
+    internal void Reserve(long bytes)
     {
         if (_isDisposed)
         {
             return;
         }
 
-        await AddMessageAsync(Copies * messageBytes, presentBytes: 0, ct);
+        var missing = UseAdvance(bytes);
+        if (missing > 0 && !TryAdd(missing))
+        {
+            _room.DisconnectStalled(Quota);
+            throw Full();
+        }
+
         lock (_lock)
         {
-            _advanceBytes += Copies * messageBytes;
+            _messageBytes += missing;
+        }
+    }
+
+    /// <summary>Leaves reserved memory that is not in use to the next reservations.</summary>
+    internal void KeepInAdvance(long bytes)
+    {
+        if (_isDisposed)
+        {
+            return;
+        }
+
+        lock (_lock)
+        {
+            _advanceBytes += bytes;
         }
     }
 
@@ -155,6 +213,7 @@ public sealed class CallMemory : IDisposable
         {
             var bytes = Math.Max(0, _messageBytes - messageBytes);
             _messageBytes -= bytes;
+            _advanceBytes = Math.Max(0, _advanceBytes - bytes);
             Release(bytes);
         }
     }
@@ -230,18 +289,51 @@ public sealed class CallMemory : IDisposable
         return none;
     }
 
+    /// <summary>Throws unless the call could ever have this much more memory.</summary>
+    private void RequireFits(long bytes)
+    {
+        lock (_lock)
+        {
+            var needed = ReservedBytes - _advanceBytes + bytes;
+            if (needed > _room.CallBytesMax)
+            {
+                throw _room.TooLarge(needed);
+            }
+        }
+    }
+
+    /// <returns>The bytes that the advance does not cover.</returns>
+    private long UseAdvance(long bytes)
+    {
+        lock (_lock)
+        {
+            RequireFits(bytes);
+            var advanced = Math.Min(bytes, _advanceBytes);
+            _advanceBytes -= advanced;
+            return bytes - advanced;
+        }
+    }
+
     /// <summary>Small messages leave half of their quota to new calls, which cannot wait.</summary>
     private bool TryAddSmall(long bytes) =>
-        bytes <= Copies * MessageRoom.SmallBytes && _room.Calls.Used < _room.Calls.BytesMax / 2 && _small.TryAdd(bytes);
+        bytes <= RequestCopies * MessageRoom.SmallBytes && _room.Calls.Used < _room.Calls.BytesMax / 2 && _small.TryAdd(bytes);
 
     private bool TryAddInTurn(long bytes) => (_large.Bytes > 0 || !Quota.IsWaitedFor || _isDisposed) && TryAdd(bytes);
 
     private async ValueTask AddMessageAsync(long bytes, long presentBytes, CancellationToken ct)
     {
-        await AddAsync(bytes, presentBytes, ct);
-        lock (_lock)
+        Interlocked.Add(ref _awaitedBytes, bytes);
+        try
         {
-            _messageBytes += bytes;
+            await AddAsync(bytes, presentBytes, ct);
+            lock (_lock)
+            {
+                _messageBytes += bytes;
+            }
+        }
+        finally
+        {
+            Interlocked.Add(ref _awaitedBytes, -bytes);
         }
     }
 

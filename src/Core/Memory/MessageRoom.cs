@@ -11,6 +11,9 @@ namespace MiniMilvus.Core.Memory;
 //
 // A call that waits moves its reservation to Waiting. The calls that it waits for therefore never wait for it, and a call that needs more
 // than a whole quota runs alone. Whenever a quota is full, its stalled clients are disconnected.
+//
+// One rule covers requests, parsed filters, hits, orderings and results: a call reserves their size before or while it allocates them, and
+// is rejected as soon as its total would exceed CallBytesMax.
 
 /// <summary>The memory for the calls of clients (Q21). Each call reserves through its <see cref="CallMemory"/>.</summary>
 public sealed class MessageRoom
@@ -44,8 +47,11 @@ public sealed class MessageRoom
     /// <summary>How long a call waits for memory while no other call frees any.</summary>
     public static TimeSpan WaitMax { get; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>A larger request would not fit in the heap even alone.</summary>
-    public int RequestBytesMax { get; init; } = int.MaxValue;
+    /// <summary>A call that needs more would not fit even alone.</summary>
+    public long CallBytesMax { get; init; } = long.MaxValue;
+
+    /// <summary>A larger message would exceed <see cref="CallBytesMax"/> with its copies.</summary>
+    public int RequestBytesMax => int.CreateSaturating(CallBytesMax / CallMemory.Copies);
 
     /// <summary>The limit on what waiting calls hold, including the unread parts of their requests.</summary>
     public long WaitingBytesMax => Waiting.BytesMax;
@@ -97,6 +103,11 @@ public sealed class MessageRoom
         ErrorReason.RateLimited,
         $"memory for {purpose} is full: {quota.Used >> 20} of {quota.BytesMax >> 20} MiB are reserved; "
         + "retry later, send fewer requests at once, or raise MemoryBytesMax");
+
+    internal MiniMilvusException TooLarge(long neededBytes) => MiniMilvusException.Invalid(
+        ErrorReason.MessageTooLarge,
+        $"request too large for the server's memory: it needs at least {Math.Ceiling(neededBytes / (double)(1 << 20))} MiB, and one call "
+        + $"may use {CallBytesMax >> 20} MiB; send or ask for less at once, or give the server more memory");
 
     internal void CountFinishedCall() => Interlocked.Increment(ref _finishedCalls);
 

@@ -17,6 +17,7 @@ internal static class MemoryShares
     private const double OfAvailable = 0.8;
     private const long BytesMin = 1 << 20;
     private const long ProcessBytesMin = 224L << 20;
+    private const long CallBytesMin = 64L << 20;
     private const long RowsMin = 10_000;
     private const long CollectionsMin = 4096;
 
@@ -48,6 +49,13 @@ internal static class MemoryShares
         _ => options.MemoryBytesMax,
     };
 
+    /// <summary>What one call may use: half of the heap, unless that would fill the memory limit and stop other writes.</summary>
+    public static long CallBytesMax(HostOptions options, long availableBytes)
+    {
+        var besideRuntime = ProcessBytesMax(options, availableBytes) - ProcessMemory.RuntimeBytes;
+        return Math.Min(availableBytes / 2, Math.Max(besideRuntime / 3 * 2, CallBytesMin));
+    }
+
     public static HostOptions Fit(HostOptions options, long bytesMax)
     {
         var segment = Fit(options, options.StreamingNode.SegmentBytesMax, s_usual.StreamingNode.SegmentBytesMax, bytesMax / 12);
@@ -67,7 +75,6 @@ internal static class MemoryShares
             QueryNode = options.QueryNode with
             {
                 GrowingBytesMax = Fit(options, options.QueryNode.GrowingBytesMax, s_usual.QueryNode.GrowingBytesMax, bytesMax / 3),
-                ResultBytesMax = (int)Fit(options, options.QueryNode.ResultBytesMax, s_usual.QueryNode.ResultBytesMax, bytesMax / 6),
                 SealedBytesMax = Fit(options, options.QueryNode.SealedBytesMax, s_usual.QueryNode.SealedBytesMax, bytesMax / 2),
                 IdleShardsMax = (int)Fit(options, options.QueryNode.IdleShardsMax, s_usual.QueryNode.IdleShardsMax, bytesMax >> 21, 0),
             },

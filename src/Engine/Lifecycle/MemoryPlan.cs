@@ -2,7 +2,6 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Engine.Machine;
 using MiniMilvus.Host;
-using MiniMilvus.Transport;
 
 namespace MiniMilvus.Engine.Lifecycle;
 
@@ -15,21 +14,30 @@ internal sealed record MemoryPlan(HostOptions Options, MemoryBudget Budget)
         var available = ProcessMemory.AvailableBytes;
         var bytesMax = MemoryShares.BytesMax(options, available);
         var process = new ProcessMemory(ProcessMemory.Measure, TimeProvider.System);
+        var room = new MessageRoom(bytesMax, TimeProvider.System) { CallBytesMax = MemoryShares.CallBytesMax(options, available) };
         MemoryBudget? budget = null;
-        budget = new MemoryBudget(MemoryShares.ProcessBytesMax(options, available), () => process.UsedBytes(budget!.ReservedBytes))
-        {
-            Messages = new MessageRoom(bytesMax, TimeProvider.System)
-            {
-                RequestBytesMax = (int)Math.Min(TransportLimits.RequestBytesMax, available / 3),
-            },
-        };
+        budget = new MemoryBudget(MemoryShares.ProcessBytesMax(options, available), UsedBytes) { Messages = room };
         return new(MemoryShares.Fit(options, bytesMax), budget);
+
+        // Rejecting the writes of others would not end a large call any sooner.
+        long UsedBytes()
+        {
+            var beyondQuota = Math.Max(0, room.Messages.Used - room.Messages.BytesMax);
+            return process.UsedBytes(budget!.ReservedBytes - beyondQuota);
+        }
     }
 
-    /// <summary>A database inside another program counts only its own reservations.</summary>
+    /// <summary>
+    /// A database inside another program counts only its own reservations. Requests and results are the program's, so only its heap
+    /// limits them, and no call waits for another.
+    /// </summary>
     public static MemoryPlan OfLibrary(HostOptions options)
     {
-        var bytesMax = MemoryShares.BytesMax(options, ProcessMemory.AvailableBytes);
-        return new(MemoryShares.Fit(options, bytesMax), new MemoryBudget(bytesMax));
+        var available = ProcessMemory.AvailableBytes;
+        var bytesMax = MemoryShares.BytesMax(options, available);
+        var room = new MessageRoom(long.MaxValue, TimeProvider.System) { CallBytesMax = available / 2 };
+        MemoryBudget? budget = null;
+        budget = new MemoryBudget(bytesMax, () => budget!.ReservedBytes - room.ReservedBytes) { Messages = room };
+        return new(MemoryShares.Fit(options, bytesMax), budget);
     }
 }

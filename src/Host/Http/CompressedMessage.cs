@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Compression;
-using System.IO.Pipelines;
 
 namespace MiniMilvus.Host.Http;
 
@@ -8,13 +7,14 @@ namespace MiniMilvus.Host.Http;
 internal static class CompressedMessage
 {
     /// <param name="encoding">The library supports "gzip" and "deflate", and rejects any other.</param>
+    public static Stream Open(ReadOnlySequence<byte> message, string? encoding) => encoding == "deflate"
+        ? new ZLibStream(new ReadOnlySequenceStream(message), CompressionMode.Decompress)
+        : new GZipStream(new ReadOnlySequenceStream(message), CompressionMode.Decompress);
+
     /// <returns>The size once decompressed. Counting stops above <paramref name="bytesMax"/>, and at damaged data.</returns>
     public static long Measure(ReadOnlySequence<byte> message, string? encoding, long bytesMax)
     {
-        using var compressed = PipeReader.Create(message).AsStream();
-        using Stream plain = encoding == "deflate"
-            ? new ZLibStream(compressed, CompressionMode.Decompress)
-            : new GZipStream(compressed, CompressionMode.Decompress);
+        using var plain = Open(message, encoding);
         Span<byte> buffer = stackalloc byte[16 << 10];
         var bytes = 0L;
         try

@@ -41,12 +41,17 @@ internal static class GrpcRejection
         response.BodyWriter.Write(message);
     }
 
+    /// <returns>Null unless the method belongs to a service for clients.</returns>
+    public static MethodDescriptor? Describe(IMethod method)
+    {
+        var services = new[] { MilvusService.Descriptor, SubscriptionService.Descriptor };
+        return services.FirstOrDefault(s => s.FullName == method.ServiceName)?.FindMethodByName(method.Name);
+    }
+
     /// <returns>Null if the method's response has no place for a status.</returns>
     private static byte[]? Encode(IMethod method, WireStatus status)
     {
-        var services = new[] { MilvusService.Descriptor, SubscriptionService.Descriptor };
-        var service = services.FirstOrDefault(s => s.FullName == method.ServiceName);
-        var type = service?.FindMethodByName(method.Name)?.OutputType;
+        var type = Describe(method)?.OutputType;
         if (type == WireStatus.Descriptor)
         {
             return status.ToByteArray();

@@ -20,6 +20,9 @@ internal sealed class MessageWaiting(MessageRoom room, TimeProvider time)
     /// <summary>A flag, then the message's length.</summary>
     private const int PrefixBytes = 5;
 
+    /// <summary>A smaller request is not worth measuring: it cannot grow much when it is parsed.</summary>
+    private const int MeasuredBytesMin = 256 << 10;
+
     /// <summary>Smaller requests of other roles never wait, so that clients cannot delay heartbeats and commits.</summary>
     private const int RoleRequestBytes = 1 << 20;
 
@@ -124,48 +127,60 @@ internal sealed class MessageWaiting(MessageRoom room, TimeProvider time)
             return;
         }
 
-        RequireFits(bytes);
-        await call.ReserveMessageAsync(bytes, Math.Min(bytes, MessageRoom.UnreadBytesMax), context.RequestAborted);
+        await call.ReserveRequestAsync(bytes, Math.Min(bytes, MessageRoom.UnreadBytesMax), context.RequestAborted);
         var single = new SingleMessageReader(reader, PrefixBytes + bytes, call);
         var retry = NodeRetry.Of(context.Request.Headers, method, time);
-        if (!read.IsCompleted || retry is not null)
+        if (isCompressed || bytes >= MeasuredBytesMin)
         {
-            context.Features.Set<IRequestBodyPipeFeature>(single);
+            await ReserveParsedAsync(context, method, call, single, bytes, isCompressed);
         }
 
-        if (isCompressed)
+        if (!read.IsCompleted || retry is not null || single.JoinsBlocks)
         {
-            var plainBytes = await MeasureCompressedAsync(context, single, bytes);
-            RequireFits(plainBytes);
-
-            // The library decompresses into a buffer that doubles as it grows.
-            await call.ReserveMessageAsync(Math.Max(0, 2 * plainBytes - bytes), context.RequestAborted);
+            context.Features.Set<IRequestBodyPipeFeature>(single);
         }
 
         single.Retry = retry; // Only the library's read, which is the last, may wait for the end of the stream.
     }
 
-    private async ValueTask<long> MeasureCompressedAsync(HttpContext context, SingleMessageReader reader, long bytes)
+    /// <summary>Reads the request, and reserves what the library will allocate to decompress and parse it.</summary>
+    private async ValueTask ReserveParsedAsync(
+        HttpContext context, IMethod method, CallMemory call, SingleMessageReader reader, long bytes, bool isCompressed)
     {
         var body = (await reader.ReadAsync(context.RequestAborted)).Buffer;
         if (body.Length < PrefixBytes + bytes)
         {
             reader.AdvanceTo(body.Start, body.End);
-            return 0; // The library reports that it is incomplete.
+            return; // The library reports that it is incomplete.
         }
 
-        var encoding = context.Request.Headers["grpc-encoding"];
-        var plainBytes = CompressedMessage.Measure(body.Slice(PrefixBytes, bytes), encoding, room.RequestBytesMax);
-        reader.AdvanceTo(body.Start, body.GetPosition(body.Length - 1)); // With a byte unexamined, the library's read returns at once.
-        return plainBytes;
-    }
-
-    private void RequireFits(long bytes)
-    {
-        if (bytes > room.RequestBytesMax)
+        try
         {
-            throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge,
-                $"request too large for the server's memory: expected at most {room.RequestBytesMax} bytes, found {bytes}; split it");
+            var message = body.Slice(PrefixBytes, bytes);
+            var encoding = context.Request.Headers["grpc-encoding"];
+            var plainBytes = bytes;
+            if (isCompressed)
+            {
+                // The library decompresses into a buffer that doubles as it grows.
+                plainBytes = CompressedMessage.Measure(message, encoding, room.RequestBytesMax);
+                await call.ReserveRequestAsync(plainBytes * 3 / 2, presentBytes: 0, context.RequestAborted);
+            }
+
+            if (plainBytes >= MeasuredBytesMin && GrpcRejection.Describe(method) is { } described)
+            {
+                using var plain = isCompressed ? CompressedMessage.Open(message, encoding) : new ReadOnlySequenceStream(message);
+                var parsed = ParsedSize.Of(plain, plainBytes, described.InputType);
+                reader.JoinsBlocks = !isCompressed && parsed.LongestString >= MeasuredBytesMin;
+
+                // The copies of the request cover its bytes, and twice as much for its objects.
+                // The longest string counts twice, because it needs a contiguous part of the heap.
+                var objectBytes = parsed.Bytes + (sizeof(char) * parsed.LongestString);
+                await call.ReserveAsync(Math.Max(0, objectBytes - (2 * plainBytes)), presentBytes: 0, context.RequestAborted);
+            }
+        }
+        finally
+        {
+            reader.AdvanceTo(body.Start, body.GetPosition(body.Length - 1)); // With a byte unexamined, the library's read returns at once.
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
 using MiniMilvus.Core.Memory;
@@ -11,17 +12,37 @@ namespace MiniMilvus.Host.Http;
 /// <param name="messageBytes">Including the prefix. The library consumes nothing until it has the whole message.</param>
 internal sealed class SingleMessageReader(PipeReader body, long messageBytes, CallMemory call) : PipeReader, IRequestBodyPipeFeature
 {
+    private bool _isConsumed;
+
     public PipeReader Reader => this;
 
     public NodeRetry? Retry { get; set; }
+
+    /// <summary>
+    /// Whether the next read returns the message in one array. Protobuf copies a string that spans blocks into an array of the shared pool,
+    /// which keeps one of each size for every thread, long after the call and its reservation have ended.
+    /// </summary>
+    public bool JoinsBlocks { get; set; }
 
     /// <summary>Returns when the whole message has arrived.</summary>
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         var read = await ReadMessageAsync(cancellationToken);
-        return Retry is null || read.Buffer.Length < messageBytes
-            ? read
-            : new ReadResult(await Retry.IdentifyAsync(body, read.Buffer, cancellationToken), isCanceled: false, isCompleted: true);
+        if (read.Buffer.Length < messageBytes || (Retry is null && !JoinsBlocks))
+        {
+            return read;
+        }
+
+        var message = Retry is null ? read.Buffer : await Retry.IdentifyAsync(body, read.Buffer, cancellationToken);
+        if (JoinsBlocks)
+        {
+            var joined = message.ToArray();
+            body.AdvanceTo(message.End);
+            _isConsumed = true;
+            message = new ReadOnlySequence<byte>(joined);
+        }
+
+        return new ReadResult(message, isCanceled: false, isCompleted: true);
     }
 
     private async ValueTask<ReadResult> ReadMessageAsync(CancellationToken cancellationToken)
@@ -50,9 +71,15 @@ internal sealed class SingleMessageReader(PipeReader body, long messageBytes, Ca
         return hasResult;
     }
 
-    public override void AdvanceTo(SequencePosition consumed) => body.AdvanceTo(consumed);
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
-    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => body.AdvanceTo(consumed, examined);
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        if (!_isConsumed)
+        {
+            body.AdvanceTo(consumed, examined);
+        }
+    }
 
     public override void CancelPendingRead() => body.CancelPendingRead();
 

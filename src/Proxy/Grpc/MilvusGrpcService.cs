@@ -78,19 +78,19 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
         RunWrite(context, request.DbName, request, _handlers.Deleting.DeleteAsync);
 
     public override Task<SearchResults> Search(SearchRequest request, ServerCallContext context) =>
-        RunRead(context, request.DbName, request.CollectionName, ct => _handlers.Catalog.ReadAsync(
+        RunRead(context, request, request.DbName, request.CollectionName, ct => _handlers.Catalog.ReadAsync(
             Database(context, request.DbName), request.CollectionName,
             db => _handlers.Searching.SearchAsync(
                 db, request, Caller(context), context.RequestHeaders.GetValue("user-agent") ?? "", ReadableSinceOf(context), ct),
             ct), FailedSearch);
 
     public override Task<SearchResults> HybridSearch(HybridSearchRequest request, ServerCallContext context) =>
-        RunRead(context, request.DbName, request.CollectionName, ct => _handlers.Catalog.ReadAsync(
+        RunRead(context, request, request.DbName, request.CollectionName, ct => _handlers.Catalog.ReadAsync(
             Database(context, request.DbName), request.CollectionName,
             db => _handlers.HybridSearching.SearchAsync(db, request, ReadableSinceOf(context), ct), ct), FailedSearch);
 
     public override Task<QueryResults> Query(QueryRequest request, ServerCallContext context) =>
-        RunRead(context, request.DbName, request.CollectionName, ct => _handlers.Querying.QueryAsync(
+        RunRead(context, request, request.DbName, request.CollectionName, ct => _handlers.Querying.QueryAsync(
             Database(context, request.DbName), request, RpcGuard.Headers(context).GetValue("user-agent") ?? "",
             ReadableSinceOf(context), ct),
             status => new QueryResults { Status = status });
@@ -145,7 +145,7 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
     private Task<MutationResult> RunWrite<TRequest>(
         ServerCallContext context, string inMessage, TRequest request,
         Func<WriteCall, TRequest, CancellationToken, ValueTask<MutationResult>> handle, [CallerMemberName] string rpc = "")
-        where TRequest : IMessage => Run(context, async ct =>
+        where TRequest : IMessage => _handlers.Guard.RunAsync(rpc, context, async ct =>
         {
             var key = IdempotencyKeys.Of(context, "");
             var database = RpcGuard.Database(context, inMessage);
@@ -156,7 +156,7 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
                 AdmitWrite(context, call.Database, rpc);
                 return handle(call, request, ct);
             }, ct), ct);
-        }, FailedMutation, rpc);
+        }, FailedMutation, request);
 
     private Task<TResponse> Run<TResponse>(
         ServerCallContext context, Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed,
@@ -164,10 +164,10 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
         where TResponse : IMessage => _handlers.Guard.RunAsync(rpc, context, work, failed);
 
     private Task<TResponse> RunRead<TResponse>(
-        ServerCallContext context, string inMessage, string collection, Func<CancellationToken, ValueTask<TResponse>> work,
-        Func<WireStatus, TResponse> failed, [CallerMemberName] string rpc = "")
+        ServerCallContext context, IMessage request, string inMessage, string collection,
+        Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed, [CallerMemberName] string rpc = "")
         where TResponse : IMessage =>
-        _handlers.Guard.RunAsync(rpc, context, work, failed, (RpcGuard.Database(context, inMessage), collection));
+        _handlers.Guard.RunAsync(rpc, context, work, failed, request, (RpcGuard.Database(context, inMessage), collection));
 
     private Task<TResponse> RunChange<TResponse>(
         ServerCallContext context, Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed,

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
@@ -17,16 +18,18 @@ namespace MiniMilvus.Proxy.Grpc;
 /// gRPC OK with a Status. Never gRPC INTERNAL: clients retry that for minutes.
 /// </summary>
 internal sealed class RpcGuard(
-    CatalogView catalog, TimeProvider time, ProxyMetrics metrics, IStationSink stations, ILogger<MilvusGrpcService> logger)
+    CatalogView catalog, MessageRoom room, TimeProvider time, ProxyMetrics metrics, IStationSink stations,
+    ILogger<MilvusGrpcService> logger)
 {
     private const string DatabaseHeader = "dbname";
 
     /// <param name="work">Answers with its status set.</param>
     /// <param name="failed">The answer that carries only a status.</param>
+    /// <param name="request">A request that may have filters. Their memory is reserved before any handler parses them.</param>
     /// <param name="read">The target of a search or query, which is profiled.</param>
     public async Task<TResponse> RunAsync<TResponse>(
         string rpc, ServerCallContext context, Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed,
-        (string Database, string Collection)? read = null)
+        IMessage? request = null, (string Database, string Collection)? read = null)
         where TResponse : IMessage
     {
         var start = time.GetTimestamp();
@@ -42,6 +45,7 @@ internal sealed class RpcGuard(
                 await catalog.RequireLeaseAsync(ct); // Q12
             }
 
+            await room.Current.ReserveAsync(FilterMemory.Of(request), presentBytes: 0, ct);
             var response = await work(ct);
             Finish(rpc, start, 0);
             Log.Served(logger, rpc, time.GetElapsedTime(start).TotalMilliseconds, 0);

@@ -3,6 +3,7 @@ using System.Text;
 using MiniMilvus.Analysis;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Proxy.Ddl;
@@ -12,10 +13,12 @@ using MiniMilvus.Proxy.Reading;
 namespace MiniMilvus.Proxy.Query;
 
 /// <summary>RunAnalyzer: returns the tokens of texts, using a field's analyzer or one that the request describes.</summary>
-internal sealed class AnalyzerHandler(Catalog catalog)
+internal sealed class AnalyzerHandler(Catalog catalog, MessageRoom room)
 {
-    /// <summary>A token takes about 100 bytes in the response object, and as little as one in the request.</summary>
     private const int TokensMax = 1 << 20;
+
+    /// <summary>What a token takes in the response, although it may be a single byte of the request.</summary>
+    private const int TokenBytes = 128;
 
     public async ValueTask<RunAnalyzerResponse> RunAsync(string database, RunAnalyzerRequest request, CancellationToken ct)
     {
@@ -28,11 +31,12 @@ internal sealed class AnalyzerHandler(Catalog catalog)
         }
 
         var answer = new RunAnalyzerResponse { Status = StatusMapper.Success() };
+        var memory = new ScratchMemory(room.Current);
         var tokens = 0;
         foreach (var (i, text) in request.Placeholder.Index())
         {
             var analyzer = analyzers.Named(names.ElementAtOrDefault(names.Count == 1 ? 0 : i));
-            answer.Results.Add(Run(analyzer, QueryText.Admit(text.ToStringUtf8(), ct), request, ct));
+            answer.Results.Add(Run(analyzer, QueryText.Admit(text.ToStringUtf8(), ct), request, memory, ct));
             tokens += Math.Max(1, answer.Results[i].Tokens.Count);
             if (tokens > TokensMax)
             {
@@ -65,12 +69,14 @@ internal sealed class AnalyzerHandler(Catalog catalog)
                 $"run_analyzer: expected a VarChar field of collection '{collection.Name}', found '{request.FieldName}'");
     }
 
-    private static AnalyzerResult Run(TextAnalyzer analyzer, string text, RunAnalyzerRequest request, CancellationToken ct)
+    private static AnalyzerResult Run(
+        TextAnalyzer analyzer, string text, RunAnalyzerRequest request, ScratchMemory memory, CancellationToken ct)
     {
         var (result, at, bytes) = (new AnalyzerResult(), 0, 0);
         foreach (var (word, position, start, length, positionLength) in analyzer.Analyze(text))
         {
             ct.ThrowIfCancellationRequested();
+            memory.Add(TokenBytes);
             var token = new AnalyzerToken { Token = word };
             if (request.WithDetail)
             {

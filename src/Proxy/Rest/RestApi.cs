@@ -88,7 +88,9 @@ public sealed class RestApi(
                 body = await RequestBody.ReadAsync(http.Request, room.Current, bytesMax, ending.Token);
             }
 
-            var members = body.IsEmpty ? JsonMembers.Of(http.Request.Query) : JsonMembers.Of(body);
+            var members = body.IsEmpty
+                ? JsonMembers.Of(http.Request.Query)
+                : await RequestBody.ParseAsync(body, room.Current, ending.Token);
             var request = new RestRequest(service, access, http, members, time, ending.Token);
             await (await found.Handler(request)).WriteAsync(http, room.Current, success);
         }

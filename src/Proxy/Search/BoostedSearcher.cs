@@ -16,15 +16,19 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
 {
     private const int Spare = 2;
 
+    // What a hit takes in the filter that tests it, and in the set of the rows that pass.
+    private const long TestedBytes = 256, PassingBytes = 64;
+
     public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, Boosts boosts, ReadSnapshot snapshot, CancellationToken ct)
     {
         var fields = search.Fields.Union(boosts.Fields).ToImmutableArray();
         var all = await searcher.SearchAsync(Wide(search.Plan.Limit * Spare, search.Filter), snapshot, ct);
-        var lifted = await SearchBudget.RunAllAsync(boosts.Functions.Select(b => b.Filter).OfType<FilterExpression>(),
+        var lifted = await SubSearches.RunAllAsync(boosts.Functions.Select(b => b.Filter).OfType<FilterExpression>(),
             f => searcher.SearchAsync(Wide(search.Plan.Limit, search.Filter.And(f)), snapshot, ct).AsTask());
         ImmutableArray<SearchResult> found = [all, .. lifted];
+        search.Memory.Add(TestedBytes * found.Sum(result => (long)result.Keys.Count));
         var ids = found.SelectMany(r => RowId.AllOf(r.Keys, r.Columns)).ToHashSet();
-        var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, ids, snapshot, ct));
+        var passing = await SubSearches.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, ids, snapshot, ct));
         return Rank(search, boosts, found, passing, ct);
 
         PreparedSearch Wide(int rows, ReadFilter filter)
@@ -51,7 +55,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
             Where = ReadFilter.Of(new AndFilter([KeyColumns.FilterOf(key, ids.Select(id => id.Key).Distinct()), filter])),
             OutputFields = Retriever.WithPartition(search.Collection, [key.Id]),
         }, snapshot, ct);
-        search.Budget.Charge(found.Columns[0].Bytes);
+        search.Memory.Add(PassingBytes * found.Count);
         return [.. RowId.AllOf(found.Columns[0], found.Columns)];
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -72,7 +73,7 @@ internal sealed class DeferredFields(ImmutableArray<FieldId> all, ImmutableArray
         }
 
         var columns = fetched.Columns[^fields.Length..];
-        searches[0].Budget.Charge(columns.Sum(c => rows.Sum(c.EncodedBytesAt))); // Before copying: many queries may share a row.
+        searches[0].Memory.Add(CallMemory.Copies * columns.Sum(c => rows.Sum(c.EncodedBytesAt))); // Many queries may share a row.
         return ranked with { Columns = ranked.Columns.AddRange(ImmutableArray.CreateRange(columns, c => c.Take(rows))) };
     }
 

@@ -5,6 +5,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
@@ -25,6 +26,7 @@ internal sealed class HybridSearchHandler(
     Searcher searcher,
     GroupedSearcher grouped,
     Retriever retriever,
+    MessageRoom room,
     ProxyOptions options)
 {
     private readonly HybridSearcher _hybrid = new(searcher, grouped, new BoostedSearcher(searcher, retriever, options), retriever);
@@ -56,8 +58,7 @@ internal sealed class HybridSearchHandler(
         var rounding = SearchPlan.Rounding(parameters);
         var plans = request.Requests.Select(sub => PlanOf(sub, collection, ct)).ToList();
         var times = new TimestampOutput(collection, [parameters, .. plans.Select(plan => plan.Parameters)]);
-        var budget = new SearchBudget(options);
-        budget.ChargeFilters(request.FunctionScore?.CalculateSize() ?? 0);
+        var memory = new ScratchMemory(room.Current);
         var functions = RankFunctions.Of(request.FunctionScore, collection, times.Zone);
         var reranker = Reranker.Of(functions, parameters, request.Requests.Count);
         var output = planner.OutputOf(request.OutputFields, collection);
@@ -69,7 +70,7 @@ internal sealed class HybridSearchHandler(
             ReadableSince = readableSince(collection),
         };
         var searches = request.Requests
-            .Select((sub, i) => Prepare(collection, sub, plans[i], fields, request.PartitionNames, level, parameters, budget, ct))
+            .Select((sub, i) => Prepare(collection, sub, plans[i], fields, request.PartitionNames, level, parameters, memory, ct))
             .ToImmutableArray();
         var ranking = new HybridRanking(reranker, GroupingOf(parameters, collection, searches), parameters.Text("rank_group_scorer"));
         ranking.Grouping?.CheckWindow(limit + offset, options);
@@ -105,18 +106,17 @@ internal sealed class HybridSearchHandler(
     }
 
     private PreparedSearch Prepare(CollectionRecord collection, SearchRequest sub, SearchPlan plan, ImmutableArray<FieldId> fields,
-        RepeatedField<string> partitionsOfAll, ConsistencyRequest level, RequestParams rankParams, SearchBudget budget,
+        RepeatedField<string> partitionsOfAll, ConsistencyRequest level, RequestParams rankParams, ScratchMemory memory,
         CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
         var zone = TimeZones.Of(collection, plan.Parameters, rankParams);
-        budget.ChargeFilters(sub.Dsl.Length + sub.ExprTemplateValues.Values.Sum(v => (long)v.CalculateSize()));
         var filter = planner.FilterOf(sub, collection, zone);
         var partitions = Catalog.PartitionsToRead(
             collection, sub.PartitionNames.Count > 0 ? sub.PartitionNames : partitionsOfAll, level.ExactTimestamp);
         var rows = NamedQueryRows.Of(sub, plan.Field, collection, options.QueriesMax);
         var queries = rows?.Unread ?? QueryVectorParser.Parse(sub.PlaceholderGroup, plan, collection.Schema, options.QueriesMax, ct);
-        return new PreparedSearch(collection, plan, queries, filter, fields, partitions) { Rows = rows, Budget = budget };
+        return new PreparedSearch(collection, plan, queries, filter, fields, partitions) { Rows = rows, Memory = memory };
     }
 
     /// <summary>Clients ask for groups in rank_params; the Node SDK, asked for all, puts it into each search.</summary>

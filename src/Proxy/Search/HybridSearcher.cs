@@ -26,11 +26,15 @@ internal sealed record HybridPlan(
 /// <summary>Runs one attempt at a hybrid search.</summary>
 internal sealed class HybridSearcher(Searcher searcher, GroupedSearcher grouped, BoostedSearcher boosted, Retriever retriever)
 {
+    /// <summary>A hit in the tables of the ranking, which hold one query at a time.</summary>
+    private const long CandidateBytes = 128;
+
     public async ValueTask<SearchResult> SearchAsync(HybridPlan plan, ReadSnapshot snapshot, CancellationToken ct)
     {
         var deferred = snapshot.IsRetry ? null : plan.Deferred;
         var searches = await ReadQueryVectorsAsync(plan, deferred, snapshot, ct);
         var hits = await SearchAllAsync(plan, searches, snapshot, ct);
+        searches[0].Memory.Add(CandidateBytes * hits.Sum(result => (long)result.Counts.Max()));
         var ranked = plan.Ranking.Rank(
             hits, [.. searches.Select(s => s.Plan.Metric)], searches[0].Queries.Count, plan.Offset, plan.Limit, ct);
         return deferred is null ? ranked : await deferred.FetchAsync(ranked, searches, retriever, snapshot, ct);
@@ -39,10 +43,10 @@ internal sealed class HybridSearcher(Searcher searcher, GroupedSearcher grouped,
     private async ValueTask<PreparedSearch[]> ReadQueryVectorsAsync(
         HybridPlan plan, DeferredFields? deferred, ReadSnapshot snapshot, CancellationToken ct)
     {
-        var (searches, budget) = (new PreparedSearch[plan.Searches.Length], plan.Searches[0].Budget.Copy());
+        var searches = new PreparedSearch[plan.Searches.Length];
         for (var i = 0; i < searches.Length; i++)
         {
-            var search = plan.Searches[i] with { Fields = deferred?.Early ?? plan.Searches[i].Fields, Budget = budget };
+            var search = plan.Searches[i] with { Fields = deferred?.Early ?? plan.Searches[i].Fields };
             searches[i] = search.Rows is { } rows ? await rows.ReadAsync(search, retriever, snapshot, ct) : search;
         }
 
@@ -52,7 +56,7 @@ internal sealed class HybridSearcher(Searcher searcher, GroupedSearcher grouped,
     private async ValueTask<ImmutableArray<SearchResult>> SearchAllAsync(
         HybridPlan plan, PreparedSearch[] searches, ReadSnapshot snapshot, CancellationToken ct)
     {
-        return [await SearchOneAsync(searches[0]), .. await SearchBudget.RunAllAsync(searches.Skip(1), SearchOneAsync)];
+        return [await SearchOneAsync(searches[0]), .. await SubSearches.RunAllAsync(searches.Skip(1), SearchOneAsync)];
 
         async Task<SearchResult> SearchOneAsync(PreparedSearch search) =>
             plan.Boosts is { } boosts ? await boosted.SearchAsync(search, boosts, snapshot, ct)

@@ -100,7 +100,7 @@ internal sealed class NamedQueryRows
                 $"search by ids: rows without a vector in field '{_field.Name}' cannot be used as queries: {string.Join(", ", empty)}");
         }
 
-        search.Budget.Charge(_keys.Sum(k => vectors.EncodedBytesAt(places[k]))); // An id may be repeated.
+        search.Memory.Add(_keys.Sum(k => vectors.EncodedBytesAt(places[k]))); // An id may be repeated.
         var inOrder = vectors.Take([.. _keys.Select(k => places[k])]);
         var queries = inOrder is FloatVectorColumn floats
             ? new QueryVectors(floats.Values.ToArray(), floats.Count)

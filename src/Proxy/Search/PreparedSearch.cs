@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 
 namespace MiniMilvus.Proxy.Search;
@@ -25,6 +26,6 @@ internal sealed record PreparedSearch(
     /// <summary>The BM25 statistics to score with, instead of those at the read point.</summary>
     public CorpusStatistics? Statistics { get; init; }
 
-    /// <summary>Shared by all searches of a request.</summary>
-    public required SearchBudget Budget { get; init; }
+    /// <summary>Counts what the proxy adds to the results of query nodes. It is shared by all searches of a request.</summary>
+    public required ScratchMemory Memory { get; init; }
 }

@@ -4,6 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
@@ -24,6 +25,7 @@ internal sealed class SearchHandler(
     Searcher searcher,
     GroupedSearcher grouped,
     Retriever retriever,
+    MessageRoom room,
     ProxyOptions options)
 {
     private readonly BoostedSearcher _boosted = new(searcher, retriever, options);
@@ -38,8 +40,7 @@ internal sealed class SearchHandler(
         Retriever.CheckLoaded(collection);
         var plan = planner.PlanOf(request, collection, isPart: false);
         var times = new TimestampOutput(collection, plan.Parameters);
-        var budget = new SearchBudget(options);
-        budget.ChargeFilters(request.FunctionScore?.CalculateSize() ?? 0);
+        var memory = new ScratchMemory(room.Current);
         var functions = RankFunctions.Of(request.FunctionScore, collection, times.Zone);
         CheckCombination(plan, functions);
         var (queries, rows) = QueriesOf(request, plan, collection, ct);
@@ -50,7 +51,7 @@ internal sealed class SearchHandler(
         var level = ConsistencyOf(request, plan, iterator) with { ReadableSince = readableSince(collection) };
         var partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp);
         var fields = FieldsOf(output, plan.Order, functions.Decay, highlighter);
-        var search = new PreparedSearch(collection, plan, queries, filter, fields, partitions) { Rows = rows, Budget = budget };
+        var search = new PreparedSearch(collection, plan, queries, filter, fields, partitions) { Rows = rows, Memory = memory };
         searcher.Report(Station.SearchRequested, collection, Timestamp.Zero, queries.Count);
         var guarantee = await timestamps.ResolveAsync(level, collection, ct);
         searcher.Report(Station.ReadTimestampChosen, collection, guarantee, 1);
@@ -65,7 +66,7 @@ internal sealed class SearchHandler(
         searcher.Report(Station.ResultReduced, collection, result.Snapshot, result.Keys.Count);
         var answer = Searcher.Answer(collection, output, result, plan.Limit, plan.RoundDecimal, plan.Grouping);
         answer.Results.SearchIteratorV2Results = iterator?.Next(result, plan.Metric);
-        highlighter?.AddTo(answer.Results, result, budget, ct);
+        highlighter?.AddTo(answer.Results, result, memory, ct);
         return times.Format(answer);
 
         async ValueTask<SearchResult> ReadAsync(ReadSnapshot snapshot)

@@ -30,7 +30,6 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
         };
         var results = await reader.ReadAsync(collection, snapshot, read, ct);
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Limit);
-        search.Budget.Charge(reduced);
         metrics.Searched(queries.Count, reduced.Cost.DistancesComputed);
         return snapshot.Point.Cut.IsNone ? reduced : reduced with { Snapshot = snapshot.Point.Timestamp };
     }

@@ -7,6 +7,7 @@ using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Texts;
@@ -22,6 +23,9 @@ namespace MiniMilvus.Proxy.Search;
 /// </summary>
 internal sealed class TextHighlighter
 {
+    /// <summary>The objects of a fragment, without its text.</summary>
+    private const int FragmentBytes = 128;
+
     private readonly CollectionSchema _schema;
     private readonly ImmutableArray<Source> _sources;
     private readonly ImmutableArray<string> _before;
@@ -81,7 +85,7 @@ internal sealed class TextHighlighter
     }
 
     /// <param name="result">Has the columns of <see cref="Fields"/>.</param>
-    public void AddTo(SearchResultData data, SearchResult result, SearchBudget budget, CancellationToken ct)
+    public void AddTo(SearchResultData data, SearchResult result, ScratchMemory memory, CancellationToken ct)
     {
         foreach (var source in _sources)
         {
@@ -96,7 +100,7 @@ internal sealed class TextHighlighter
                     ct.ThrowIfCancellationRequested();
                     var fragments = new HighlightData();
                     fragments.Fragments.AddRange(
-                        texts.IsNull(row) ? [] : Fragments(texts.Values.Span[row], analyzerOf(row), terms, budget));
+                        texts.IsNull(row) ? [] : Fragments(texts.Values.Span[row], analyzerOf(row), terms, memory));
                     highlights.Datas.Add(fragments);
                 }
             }
@@ -105,7 +109,7 @@ internal sealed class TextHighlighter
         }
     }
 
-    private List<string> Fragments(string text, TextAnalyzer analyzer, HashSet<string> terms, SearchBudget budget)
+    private List<string> Fragments(string text, TextAnalyzer analyzer, HashSet<string> terms, ScratchMemory memory)
     {
         var words = Merge(analyzer.Analyze(text).Where(t => terms.Contains(t.Text)));
         var fragments = new List<string>();
@@ -117,12 +121,13 @@ internal sealed class TextHighlighter
             for (; next < words.Count && words[next].End <= end; next++)
             {
                 // Tags are repeated for every word, and held both in the builder and in its result.
-                budget.Charge(2L * sizeof(char) * (_before[next % _before.Length].Length + _after[next % _after.Length].Length));
+                memory.Add(2L * sizeof(char) * (_before[next % _before.Length].Length + _after[next % _after.Length].Length));
                 fragment.Append(text, at, words[next].Start - at).Append(_before[next % _before.Length])
                     .Append(text, words[next].Start, words[next].End - words[next].Start).Append(_after[next % _after.Length]);
                 at = words[next].End;
             }
 
+            memory.Add(FragmentBytes + (CallMemory.Copies * (end - start)));
             fragments.Add(fragment.Append(text, at, end - at).ToString());
         }
 

@@ -34,7 +34,7 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
         var tails = new SharedTails(channel => new SharedTail(channel, sources.Log, given.Streaming, coordinator, time, _logger));
         var reader = new QueryFanOut(
             given.QueryNodes, given.Streaming, new ReadFloors(given.Catalog), options, time, given.Loggers.CreateLogger<QueryFanOut>());
-        _guard = new RpcGuard(given.Catalog, time, metrics, given.Stations, given.Loggers.CreateLogger<MilvusGrpcService>());
+        _guard = new RpcGuard(given.Catalog, given.Room, time, metrics, given.Stations, given.Loggers.CreateLogger<MilvusGrpcService>());
         _registry = new SubscriberRegistry(sources.Meta, given.Catalog, coordinator, options, time);
         _dump = new MessageDump(catalog, sources, tails, _registry, new DatabaseRestrictions(given.Catalog), options, time);
         _handler = new SubscriptionHandler(

@@ -8,6 +8,7 @@ using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Query;
+using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Subscriptions.Events;
 using MiniMilvus.Proxy.Subscriptions.Reading;
 using MiniMilvus.Proxy.Writes;
@@ -35,6 +36,7 @@ internal sealed class SubscriptionHandler(
         string database, SubscribeRequest request, ExportRequest? export, Caller caller,
         Func<SubscribeResponse, CancellationToken, Task> write, Func<Event, int>? sizeOf, CancellationToken ct)
     {
+        await sources.Room.Current.ReserveAsync(FilterMemory.Of(export), presentBytes: 0, ct);
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         var changes = new CatalogChanges(catalog, collection, time);
         var requested = new RequestedName(database, request.CollectionName, collection, catalog, owners);

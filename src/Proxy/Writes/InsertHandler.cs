@@ -6,6 +6,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
@@ -21,7 +22,8 @@ namespace MiniMilvus.Proxy.Writes;
 /// Station 1: handles insert and upsert requests. Rows are validated (station 2), given primary keys, routed (3) and appended (4).
 /// </summary>
 internal sealed class InsertHandler(
-    PlanServices services, RowValidator validator, WriteRunner runner, RowLocks locks, ITimestampOracle oracle, ProxyMetrics metrics)
+    PlanServices services, RowValidator validator, WriteRunner runner, RowLocks locks, ITimestampOracle oracle, MessageRoom room,
+    ProxyMetrics metrics)
 {
     /// <param name="mayReplace">Whether the caller may replace the row of an existing key.</param>
     public async ValueTask<MutationResult> InsertAsync(WriteCall call, InsertRequest request, bool mayReplace, CancellationToken ct)
@@ -42,6 +44,7 @@ internal sealed class InsertHandler(
     {
         services.Emit(Station.InsertHandler, collection, request.NumRows);
         var keyRule = KeyRuleOf(collection, request);
+        await room.Current.ReserveAsync(RowMemory.Of(collection.Schema, request.FieldsData, request.NumRows), presentBytes: 0, ct);
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         services.Emit(Station.RowValidator, collection, rows.Count);
         await services.Generator.ReserveAsync(collection, rows.Keys, ct);
@@ -113,6 +116,7 @@ internal sealed class InsertHandler(
         }
 
         var keyRule = filter is not null && collection.Schema.PrimaryKey.IsAutoId ? KeyRule.Either : KeyRule.Given;
+        await room.Current.ReserveAsync(RowMemory.Of(collection.Schema, request.FieldsData, request.NumRows), presentBytes: 0, ct);
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial, ct);
         services.Emit(Station.RowValidator, collection, rows.Count);
         if (rows.Keys is not null)

@@ -173,7 +173,6 @@ internal sealed class ColdRead : ISegmentSource
         ImmutableArray<FieldId> fields = [.. _output.Prepend(FieldId.Timestamp).Prepend(Resident.Schema.PrimaryKey.Id).Distinct()];
         var missing = rows.Where(r => _lackingOutput.ContainsKey(r.Segment)).GroupBy(r => r.Segment, r => r.Row)
             .Where(g => !_fetched.TryGetValue(g.Key, out var known) || g.Except(known.Rows).Any());
-        var (allRows, allBytes) = (0L, 0L);
         await Concurrently.ForEachAsync(missing, Concurrency, async (group, token) =>
         {
             var (stored, wanted) = (_lackingOutput[group.Key], group.Distinct().Order().ToArray());
@@ -181,7 +180,6 @@ internal sealed class ColdRead : ISegmentSource
 
             // Estimated from the average row, so that an oversized result is rejected before it fills the memory.
             var bytes = manifest.Files.Where(f => _output.Contains(f.Field)).Sum(f => f.Bytes * wanted.Length / manifest.Rows);
-            OutputColumns.Check(Interlocked.Add(ref allRows, wanted.Length), Interlocked.Add(ref allBytes, bytes));
             await _services.Messages.Current.ReserveMessageAsync(bytes, token);
             _fetched[stored.Id] = (wanted, [.. await ReadRowsAsync(stored, fields, wanted, token)]);
         }, ct);

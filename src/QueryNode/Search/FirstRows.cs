@@ -19,8 +19,11 @@ internal sealed class FirstRows
 {
     private const int BlockRows = 256;
 
-    /// <summary>The size of an <see cref="OrderedRow"/> in the heap without its values, and of a value without its text.</summary>
-    private const int RowBytes = 112, ValueBytes = 40;
+    /// <summary>An <see cref="OrderedRow"/> without its values, here and in the tables of <see cref="OrderedScan"/>.</summary>
+    private const int RowBytes = 480;
+
+    /// <summary>A value without its text.</summary>
+    private const int ValueBytes = 40;
 
     private readonly RowOrder _order;
     private readonly long _capacity;
@@ -44,13 +47,13 @@ internal sealed class FirstRows
 
     public int Count => _lastOnTop.Count;
 
-    public long Bytes => _lastOnTop.UnorderedItems.Sum(
-        item => RowBytes + item.Element.Values.Sum(value => (long)ValueBytes + (value is { } known ? known.Utf8.Length : 0)));
+    /// <summary>The memory of the rows, once their texts have been copied.</summary>
+    public long Bytes { get; private set; }
 
     private OrderedRow? Bound => Count == _capacity ? _lastOnTop.Peek() : null;
 
     /// <summary>Offers the visible rows of segments. Texts borrow the memory of the segments until <see cref="CopyTexts"/>.</summary>
-    public void Scan(ImmutableArray<VisibleRows> segments, CancellationToken ct)
+    public void Scan(ImmutableArray<VisibleRows> segments, Action afterBlock, CancellationToken ct)
     {
         var blocks = new List<(VisibleRows Visible, int First, int End)>();
         foreach (var visible in segments)
@@ -74,6 +77,7 @@ internal sealed class FirstRows
         {
             ct.ThrowIfCancellationRequested();
             Scan(visible, first, end);
+            afterBlock();
         }
     }
 
@@ -113,6 +117,8 @@ internal sealed class FirstRows
 
         return rows;
     }
+
+    private static long BytesOf(OrderedRow row) => RowBytes + row.Values.Sum(value => (long)ValueBytes + (value?.Utf8.Length ?? 0));
 
     private static EncodedKey? DefaultOf(OrderTerm term, CollectionSchema schema)
     {
@@ -194,13 +200,14 @@ internal sealed class FirstRows
 
     private void Add(OrderedRow row)
     {
+        Bytes += BytesOf(row);
         if (Count < _capacity)
         {
             _lastOnTop.Enqueue(row, row);
         }
         else
         {
-            _lastOnTop.EnqueueDequeue(row, row);
+            Bytes -= BytesOf(_lastOnTop.EnqueueDequeue(row, row));
         }
     }
 

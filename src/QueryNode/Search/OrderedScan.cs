@@ -10,13 +10,12 @@ namespace MiniMilvus.QueryNode.Search;
 /// any segment and may sort anywhere. A round therefore selects candidates, looks up their keys, and drops those that have a newer row.
 /// Only stored duplicates of keys can make another round necessary; it continues after the last candidate.
 /// </summary>
-internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource segments, ReadServices node)
+internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource segments, ScratchMemory memory, ReadServices node)
 {
     /// <summary>Each further round selects four times as many candidates, up to this many.</summary>
     private const int RoundRowsMax = 1 << 16;
 
     private readonly RowOrder _order = order.ThenByKey(view.Schema.PrimaryKey.Id);
-    private long _reservedBytes;
 
     public async Task<List<FoundRow>> FindAsync(long count, CancellationToken ct)
     {
@@ -59,8 +58,8 @@ internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource 
         await segments.VisitAsync(keys: null, (part, token) => part.RunAsync(node.Pool, isShort: false, () =>
         {
             var first = new FirstRows(_order, view.Schema, size, after);
-            first.Scan(part.FindVisibleRows(searched: null, keys: null, wanted: size, token), token);
-            OutputColumns.Check(first.Count, first.Bytes);
+            var visible = part.FindVisibleRows(searched: null, keys: null, wanted: size, token);
+            first.Scan(visible, afterBlock: () => memory.GrowTo(all.Bytes + first.Bytes), token);
             first.CopyTexts();
             lock (all)
             {
@@ -69,10 +68,7 @@ internal sealed class OrderedScan(RowOrder order, ReadView view, ISegmentSource 
             }
         }, token), ct);
 
-        // A round reuses the reservation of the one before it.
-        var addedBytes = Math.Max(0, all.Bytes - _reservedBytes);
-        _reservedBytes += addedBytes;
-        await node.Messages.Current.ReserveMessageAsync(addedBytes / CallMemory.Copies, presentBytes: addedBytes, ct);
+        await memory.SettleAsync(ct);
         return all.Count <= OutputColumns.FewRows ? all.Drain(ct) : await node.Pool.RunAsync(() => all.Drain(ct), ct);
     }
 

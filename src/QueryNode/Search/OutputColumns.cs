@@ -22,13 +22,13 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     /// <summary>The size of one key and one score.</summary>
     private const int HitBytes = 12;
 
-    /// <summary>
-    /// Scales the reservation for hits, because a <see cref="Hit"/> takes about twice the memory that <see cref="CallMemory"/> would
-    /// estimate from its serialized size.
-    /// </summary>
-    private const int HitMemoryFactor = 2;
+    private const int ManyHits = 80_000;
 
-    private const int ManyHitsBytes = 1 << 20;
+    // What a value takes in memory besides the copies of its bytes: a number, the objects of a text or document, and those of an array.
+    private const int NumberBytes = 24, ValueObjectBytes = 80, ArrayObjectBytes = 200;
+
+    /// <summary>Arrays are stored as JSON, and a short element takes many times its text in a response.</summary>
+    private const int ArrayCopies = 5;
 
     /// <summary>A larger result is gathered on the compute pool, even if it has few rows.</summary>
     private const int ShortGatherBytes = 1 << 20;
@@ -39,27 +39,21 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
 
     private readonly List<(FieldId Field, long DefaultBytes)> _variableFields = VariableFieldsOf(fields, view.Schema);
 
-    public static long Check(long rows, long bytes, int bytesMax = QueryNodeOptions.MessageBytesMax) => bytes <= bytesMax
-        ? bytes
-        : throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge, $"expected a result of at most {bytesMax} bytes, "
-            + $"found {rows} rows averaging at least {bytes / rows} bytes; ask for fewer queries, rows or fields");
-
     public void CheckRows(long rows) => Check(rows, rows * _fixedBytes, node.Options.ResultBytesMax);
 
     /// <summary>
-    /// Reserves the scratch memory of a search: its hits, and a filter's bitmap. Many hits would be too large to keep while the call waits
-    /// for the memory of their fields, so that is reserved with them, assuming the maximum result size for variable-length fields.
+    /// Reserves memory in advance for a search: for its hits, and a filter's bitmap. Many hits would be too large to keep while the call
+    /// waits for the memory of their fields, so that is included, assuming the maximum result size for variable-length fields.
     /// </summary>
-    public ValueTask ReserveScratchAsync(long hits, CancellationToken ct)
+    public ValueTask ReserveInAdvanceAsync(long hits, long bytesOfHits, CancellationToken ct)
     {
-        var bytes = hits * HitBytes;
-        if (bytes > ManyHitsBytes)
+        var bytes = bytesOfHits + (view.Filter is null ? 0 : view.Rows / 8);
+        if (hits > ManyHits)
         {
-            bytes = Math.Min(_variableFields.Count > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax);
+            bytes += MemoryOf(hits, _variableFields.Count > 0 ? node.Options.ResultBytesMax : hits * _fixedBytes);
         }
 
-        var bitmapBytes = view.Filter is null ? 0 : view.Rows / 8;
-        return node.Messages.Current.ReserveMessageAsync((HitMemoryFactor * bytes) + (bitmapBytes / CallMemory.Copies), ct);
+        return node.Messages.Current.ReserveInAdvanceAsync(bytes, presentBytes: 0, ct);
     }
 
     public Column KeysOf(List<FoundRow> rows) => _key.Type == DataType.Int64
@@ -77,14 +71,16 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         CheckRows(rows.Count);
         if (fields.IsEmpty)
         {
-            await node.Messages.Current.ReserveMessageAsync(Check(rows.Count, rows.Count * _fixedBytes), ct);
+            await node.Messages.Current.ReserveAsync(MemoryOf(rows.Count, rows.Count * _fixedBytes), presentBytes: 0, ct);
             return [];
         }
 
         // A FoundRow already has its key, tick and address, so only other fields need a fetch.
         var runOf = fields.All(f => f == _key.Id || SystemValueOf(f) is not null) ? _ => default : await segments.FetchAsync(rows, ct);
         var bytes = rows.Count <= FewRows ? Measure() : await view.RunAsync(node.Pool, isShort: false, Measure, ct);
-        await node.Messages.Current.ReserveMessageAsync(Check(rows.Count, bytes), ct);
+        Check(rows.Count, bytes, QueryNodeOptions.MessageBytesMax);
+        var memory = MemoryOf(rows.Count, bytes) + (ArrayCopies * ArrayBytesOf(rows, runOf));
+        await node.Messages.Current.ReserveAsync(memory, presentBytes: 0, ct);
         return rows.Count <= FewRows && bytes <= ShortGatherBytes
             ? Gather()
             : await view.RunAsync(node.Pool, isShort: false, Gather, ct);
@@ -92,6 +88,22 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         long Measure() => Truncate(rows, pageBytes > 0 ? pageBytes : long.MaxValue, row => BytesOf(row, runOf));
         ImmutableArray<Column> Gather() => ImmutableArray.CreateRange(fields, field => ColumnOf(field, rows, runOf));
     }
+
+    private static void Check(long rows, long bytes, int bytesMax)
+    {
+        if (bytes > bytesMax)
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge, $"expected a result of at most {bytesMax} bytes, "
+                + $"found {rows} rows averaging at least {bytes / rows} bytes; ask for fewer queries, rows or fields");
+        }
+    }
+
+    private static int ObjectBytesOf(FieldSchema? field) => field switch
+    {
+        { IsArray: true } or { IsVectorList: true } => ArrayObjectBytes,
+        { Type: DataType.VarChar or DataType.Json or DataType.SparseFloatVector } => ValueObjectBytes,
+        _ => NumberBytes,
+    };
 
     private static List<(FieldId, long)> VariableFieldsOf(ImmutableArray<FieldId> fields, CollectionSchema schema)
     {
@@ -128,6 +140,36 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         }
 
         rows.RemoveRange(kept, rows.Count - kept);
+        return bytes;
+    }
+
+    /// <summary>What a result takes until it has been sent.</summary>
+    private long MemoryOf(long rows, long resultBytes)
+    {
+        var bytes = CallMemory.Copies * resultBytes;
+        foreach (var id in fields)
+        {
+            bytes += rows * ObjectBytesOf(view.Schema.Find(id));
+        }
+
+        return bytes;
+    }
+
+    private long ArrayBytesOf(List<FoundRow> rows, Func<FoundRow, RowRun> runOf)
+    {
+        var bytes = 0L;
+        foreach (var (field, _) in _variableFields)
+        {
+            if (view.Schema.Find(field)!.IsArray)
+            {
+                foreach (var row in rows)
+                {
+                    var run = runOf(row);
+                    bytes += run.Find(field)?.EncodedBytesAt(row.Row - run.FirstRow) ?? 0;
+                }
+            }
+        }
+
         return bytes;
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -12,6 +13,13 @@ namespace MiniMilvus.QueryNode.Search;
 internal sealed class SearchJobs(
     SearchRequest request, CollectionRecord collection, ReadView view, ISegmentSource segments, PageCache pages, ReadServices node)
 {
+    /// <summary>A <see cref="Hit"/> with the spare capacity of its list, and its row, key and score in the result.</summary>
+    private const int HitBytes = 176;
+
+    /// <summary>The <see cref="TopHits"/> of a query, and the first capacity of its list.</summary>
+    private const int QueryBytes = 2 << 10;
+
+    private readonly ScratchMemory _memory = new(node.Messages.Current);
     private readonly OutputColumns _output = new(request.OutputFields, view, segments, node);
     private readonly FieldSchema _field = collection.Schema.Find(request.VectorField)!;
     private Bm25? _bm25;
@@ -25,17 +33,39 @@ internal sealed class SearchJobs(
         }
 
         var hits = await (request.Options.IsPage ? ReadPageAsync(ct) : FindAsync(request, ct));
+        await _memory.SettleAsync(ct);
         var isSmall = HitsMaxOf(request) <= OutputColumns.FewRows;
         var (rows, result) = isSmall ? Flatten(hits) : await node.Pool.RunAsync(() => Flatten(hits), ct);
-        return result with { Columns = await _output.ReadAsync(rows, pageBytes: 0, ct) };
+        var columns = await _output.ReadAsync(rows, pageBytes: 0, ct);
+        _memory.Release();
+        return result with { Columns = columns };
     }
 
     private long HitsMaxOf(SearchRequest search) => search.QueryCount * Math.Min(search.TopK, view.Rows);
 
+    private long BytesOf(long hits) => (HitBytes * hits) + ((long)QueryBytes * request.QueryCount);
+
+    private ValueTask ReserveInAdvanceAsync(SearchRequest search, CancellationToken ct) =>
+        _output.ReserveInAdvanceAsync(HitsMaxOf(search), BytesOf(HitsMaxOf(search)), ct);
+
+    /// <summary>Throws if the result or the memory of the call cannot have this many hits.</summary>
+    private void Admit(long hits)
+    {
+        _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK));
+        _memory.GrowTo(BytesOf(hits));
+    }
+
+    /// <summary>The hits that a search is certain to find, so that too many are rejected before any distance is computed.</summary>
+    private long HitsMinOf(SearchRequest search, ImmutableArray<VisibleRows> visible)
+    {
+        var findsEveryRow = _field.Type != DataType.SparseFloatVector && search.Options is { Radius: null, RangeFilter: null, After: null };
+        return findsEveryRow ? search.QueryCount * Math.Min(search.TopK, visible.Sum(v => v.Recheck is null ? (long)v.Count : 0)) : 0;
+    }
+
     /// <summary>Reserves memory. BM25 scores depend on the statistics of all segments, so a separate first pass collects them.</summary>
     private async ValueTask PrepareAsync(SearchRequest search, CancellationToken ct)
     {
-        await _output.ReserveScratchAsync(HitsMaxOf(search), ct);
+        await ReserveInAdvanceAsync(search, ct);
         if (request.Metric != MetricType.BM25)
         {
             return;
@@ -66,7 +96,7 @@ internal sealed class SearchJobs(
         var ahead = request.Options.After is null ? null : pages.Find(key);
         if (ahead is not null && ahead.IsValidFor(collection, view) && ahead.TryFill(page, request.TopK))
         {
-            await _output.ReserveScratchAsync(HitsMaxOf(request), ct);
+            await ReserveInAdvanceAsync(request, ct);
         }
         else
         {
@@ -155,12 +185,13 @@ internal sealed class SearchJobs(
     }
 
     private HitCollector NewCollector(SearchRequest search, ImmutableArray<PrimaryKey>? keys = null) =>
-        new(search, _field, hits => _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK))) { Keys = keys };
+        new(search, _field, Admit) { Keys = keys };
 
     private Task SearchAsync(ReadView part, HitCollector hits, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
         TimeSlicedWork.RunAsync(part, keys is null && part.IsShort, () =>
         {
             var visible = part.FindVisibleRows(_field, keys, (long)request.QueryCount * hits.Request.TopK, ct);
+            Admit(HitsMinOf(hits.Request, visible));
             var growing = visible.Count(v => v.Segment.IsGrowing);
             hits.Add(new SearchCost(0, visible.Sum(v => (long)v.Count), growing, visible.Length - growing));
             return request.ByteQueries.IsEmpty

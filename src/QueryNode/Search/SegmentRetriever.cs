@@ -24,9 +24,10 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
     /// <summary>Looking up a key on its own, instead of in a batch, takes as long as preparing the bitmaps of this many rows.</summary>
     private const int BitmapRowsPerKey = 256;
 
-    /// <summary>A <see cref="FoundRow"/>, and its share of the unused capacity of a list.</summary>
-    private const int FoundRowBytes = 56;
+    /// <summary>A <see cref="FoundRow"/>, in the list of a scan and in that of all scans.</summary>
+    private const int FoundRowBytes = 112;
 
+    private readonly ScratchMemory _memory = new(node.Messages.Current);
     private readonly ImmutableArray<PrimaryKey>? _keys = FewKeysOf(view);
     private readonly bool _isOnlyKeys = view.Filter is not AndFilter;
 
@@ -49,7 +50,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         }
 
         var rows = await (request.Order is { } order
-            ? new OrderedScan(order, view, segments, node).FindAsync(_keyLimit, ct)
+            ? new OrderedScan(order, view, segments, _memory, node).FindAsync(_keyLimit, ct)
             : FindInKeyOrderAsync(ct));
         if (request.PageBytes == 0 && rows.Count > _keyLimit)
         {
@@ -64,6 +65,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
 
         rows.RemoveRange(0, (int)Math.Min(request.Offset, rows.Count));
         var columns = await new OutputColumns(request.OutputFields, view, segments, node).ReadAsync(rows, request.PageBytes, ct);
+        _memory.Release();
         return new RetrieveResult(columns, rows.Count, view.Earliest);
     }
 
@@ -77,12 +79,12 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
             lock (rows)
             {
                 isSorted = _keys is null && rows.Count == 0 && request.PageBytes == 0; // Then the scan's result is final.
+                _memory.GrowTo((long)FoundRowBytes * (rows.Count + found.Count));
                 rows.AddRange(found);
                 return rows.Count > 2 * _keyLimit ? KeepSmallestKeys(rows) : 0;
             }
         }, token), ct);
-        var foundBytes = (long)rows.Count * FoundRowBytes;
-        await node.Messages.Current.ReserveMessageAsync(foundBytes / CallMemory.Copies, presentBytes: foundBytes, ct);
+        await _memory.SettleAsync(ct);
         if (!isSorted)
         {
             _ = rows.Count <= OutputColumns.FewRows ? KeepSmallestKeys(rows) : await node.Pool.RunAsync(() => KeepSmallestKeys(rows), ct);
@@ -124,6 +126,11 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
 
             if (cursor.Visible.Recheck?.Invoke(cursor.Row) != false)
             {
+                if (found.Count == found.Capacity)
+                {
+                    _memory.GrowTo((long)FoundRowBytes * found.Count);
+                }
+
                 var row = FoundRow.Of(cursor.Visible.Segment, cursor.Row);
                 (keys, last) = (isNewKey ? keys + 1 : keys, key);
                 if (isNewKey || request.PageBytes > 0)

@@ -45,7 +45,9 @@ internal sealed class RowScanner(
         while (true)
         {
             memory.ReleaseMessages();
-            await memory.ReserveInAdvanceAsync(PageBytes + (PageBytes / 4), ct); // The last row and the scan's lists exceed the page.
+
+            // The last row and the scan's lists exceed the page.
+            await memory.ReserveInAdvanceAsync(CallMemory.Copies * (PageBytes + (PageBytes / 4)), presentBytes: 0, ct);
             try
             {
                 var page = await ReadAsync(partitions, filter, output, _pageKeys, token.Tick, ct);

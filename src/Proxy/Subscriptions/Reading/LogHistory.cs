@@ -51,7 +51,7 @@ internal sealed class LogHistory(Func<Timestamp, ImmutableArray<LogPosition>, Lo
                         deletedBefore[key] = Timestamp.Later(deletedBefore.GetValueOrDefault(key), delete.BeforeIn(message));
                     }
 
-                    await memory.ReserveMessageAsync((long)(deletedBefore.Count - reservedKeys) * DeletedKeyBytes / CallMemory.Copies, ct);
+                    await memory.ReserveAsync((long)(deletedBefore.Count - reservedKeys) * DeletedKeyBytes, presentBytes: 0, ct);
                     reservedKeys = deletedBefore.Count;
                 }
 

@@ -50,9 +50,6 @@ internal sealed class FilterMatcher(
     /// <summary>What a key takes in a page besides its own bytes.</summary>
     private const int RowBytes = 32;
 
-    /// <summary>The log's entries and its readers hold the keys again.</summary>
-    private long KeyBytesMax => Math.Min(options.RequestBytesMax, room.RequestBytesMax / 2);
-
     public ValueTask<Matches> MatchAsync(CollectionRecord collection, Selection selection, CancellationToken ct)
     {
         Retriever.CheckLoaded(collection);
@@ -98,9 +95,9 @@ internal sealed class FilterMatcher(
         {
             var pageBytes = ColumnCodec.EncodedBytes(page);
             (rows, bytes) = (rows + page.Count, bytes + pageBytes);
-            if (rows > options.UnlimitedRowsMax || bytes > KeyBytesMax)
+            if (rows > options.UnlimitedRowsMax || bytes > options.RequestBytesMax)
             {
-                throw TooMany(bytes > KeyBytesMax ? $"{KeyBytesMax} bytes of keys" : $"{options.UnlimitedRowsMax} rows");
+                throw TooMany($"{options.UnlimitedRowsMax} rows or {options.RequestBytesMax} bytes of keys");
             }
 
             writes.AddRange(await PlaceAsync(collection, selection, page, snapshot, ct));
