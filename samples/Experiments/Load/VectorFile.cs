@@ -39,7 +39,7 @@ internal static class VectorFile
                 _ when !file.CanSeek => throw new FormatException("expected a file, found a pipe"),
                 ".fbin" or ".u8bin" or ".i8bin" or ".bin" or "" => BigAnn(file, Extension(path), Extension(companion), sample),
                 ".fvecs" => Fvecs(file, sample),
-                ".npy" => Numpy(file, await NumpyHeader.ReadAsync(file, ct), sample),
+                ".npy" => Numpy(file, await NumpyHeader.ReadAsync(file, Array.MaxLength, ct), sample),
                 ".parquet" => Parquet(file, sample),
                 var other => throw new FormatException($"expected {Extensions}, found '{other}'"),
             };

@@ -46,6 +46,7 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
                 process.Hooks.Imports(await OpenImportsAsync(node, ct)), process.CreatePool("import", 1), process.Plan.IsStandalone)
             {
                 Memory = process.Memory,
+                Pages = process.Memory.NewQuota(Math.Min(process.Memory.BytesMax / 4, process.Memory.Messages.CallBytesMax / 2)),
             },
             Log = log,
             Room = process.Memory.Messages,

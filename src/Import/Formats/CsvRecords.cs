@@ -45,7 +45,7 @@ internal sealed class CsvRecords : IAsyncDisposable
             HasHeader = false,
             TrackLineNumbers = true,
             TrimWhitespace = trims,
-            MaxRecordSize = IRowSource.RowBytesMax,
+            MaxRecordSize = options.RowBytesMax,
             BufferSize = (int)Math.Clamp(file.Length, 256, BufferBytes),
             OnMalformedRecord = onMalformed,
         };

@@ -23,11 +23,15 @@ internal interface IRowSource : IAsyncDisposable
 
     const int ChunkRows = 16 * 1024;
 
-    const int RowBytesMax = 64 * 1024 * 1024;
-
     /// <summary>How far the files have been read.</summary>
     long BytesRead { get; }
 
+    /// <summary>The most memory that the file's pages take while it is read. Only Parquet has pages.</summary>
+    long PageBytes => 0;
+
     /// <summary>Returns null at the end.</summary>
     ValueTask<RowChunk?> ReadAsync(CancellationToken ct);
+
+    /// <summary>Frees the pages until the next read.</summary>
+    ValueTask ReleasePagesAsync() => default;
 }

@@ -38,6 +38,7 @@ internal sealed partial class ImportFields
     {
         _schema = schema;
         _skipColumns = options.SkipColumns;
+        RowBytesMax = options.RowBytesMax;
         Numbers = new TextNumbers(options.DecimalMark);
         FieldSchema[] dynamic = [new() { Name = CoreSchema.DynamicFieldName, DataType = DataType.Json, IsDynamic = true, Nullable = true }];
         _fields =
@@ -54,6 +55,9 @@ internal sealed partial class ImportFields
         VectorBytes = _fields.Sum(f => VectorText.BitsOf(f.DataType) is { } bits ? (long)VectorText.DimOf(f) * bits / 8 : 0);
         Folders = FolderColumn.Of(paths, this, options.NullKey);
     }
+
+    /// <inheritdoc cref="ImportOptions.RowBytesMax"/>
+    public int RowBytesMax { get; }
 
     public ImmutableArray<FolderColumn> Folders { get; }
 

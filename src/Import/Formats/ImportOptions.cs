@@ -23,6 +23,12 @@ internal sealed partial record ImportOptions(TimeSpan? Timeout, char? Separator,
     /// <summary>What precedes a quote within a quoted value; null if the file must show that it is another quote.</summary>
     public char? Escape { get; init; }
 
+    /// <summary>The memory that a reader may use for a file's pages, and for one row. No option sets it: a server gives its own.</summary>
+    public long MemoryBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4;
+
+    /// <summary>A row is in buffers that double as they grow and are then pooled, and its values take several times their text.</summary>
+    public int RowBytesMax => (int)Math.Min(MemoryBytes / 16, Array.MaxLength / 4);
+
     public static ImportOptions Of(IEnumerable<KeyValuePair<string, string>> given)
     {
         var options = new ImportOptions(null, null, "");

@@ -253,9 +253,9 @@ internal sealed class JsonRows : IRowSource
         }
 
         var kept = _end - _start;
-        if (kept > IRowSource.RowBytesMax)
+        if (kept > _fields.RowBytesMax)
         {
-            throw MiniMilvusException.Invalid($"row {row}: expected at most {IRowSource.RowBytesMax} bytes of JSON");
+            throw MiniMilvusException.Invalid($"row {row}: expected at most {_fields.RowBytesMax} bytes of JSON");
         }
 
         var to = kept > _buffer.Length / 2 ? new byte[_buffer.Length * 2] : _buffer;

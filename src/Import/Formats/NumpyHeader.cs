@@ -20,7 +20,7 @@ internal sealed partial record NumpyHeader(string Type, char Kind, int Size, str
     public int RowBytes => Size * PerRow;
 
     /// <summary>Leaves the file at its first element. Throws <see cref="FormatException"/>.</summary>
-    public static async ValueTask<NumpyHeader> ReadAsync(Stream file, CancellationToken ct)
+    public static async ValueTask<NumpyHeader> ReadAsync(Stream file, int rowBytesMax, CancellationToken ct)
     {
         var start = new byte[12];
         var read = await file.ReadAtLeastAsync(start, start.Length, throwOnEndOfStream: false, ct);
@@ -41,10 +41,10 @@ internal sealed partial record NumpyHeader(string Type, char Kind, int Size, str
         file.Position = at;
         var header = new byte[length];
         await file.ReadExactlyAsync(header, ct);
-        return Parse(Encoding.UTF8.GetString(header), file.Length - file.Position);
+        return Parse(Encoding.UTF8.GetString(header), file.Length - file.Position, rowBytesMax);
     }
 
-    private static NumpyHeader Parse(string text, long bytes)
+    private static NumpyHeader Parse(string text, long bytes, int rowBytesMax)
     {
         var (type, shape, order) = (Dtype().Match(text), Shape().Match(text), FortranOrder().Match(text));
         if (!type.Success || !order.Success)
@@ -63,9 +63,9 @@ internal sealed partial record NumpyHeader(string Type, char Kind, int Size, str
         var size = Number(type.Groups["size"]) * (kind == 'U' ? 4 : 1);
         var (rows, perRow) = (Number(shape.Groups["rows"]), shape.Groups["width"].Success ? Number(shape.Groups["width"]) : 1);
         var rowBytes = (Int128)size * perRow;
-        if (rowBytes < 1 || rowBytes > IRowSource.RowBytesMax || perRow > FileValue.ElementsMax)
+        if (rowBytes < 1 || rowBytes > rowBytesMax || perRow > FileValue.ElementsMax)
         {
-            throw new FormatException($"expected rows of 1 to {IRowSource.RowBytesMax} bytes and at most {FileValue.ElementsMax} elements, "
+            throw new FormatException($"expected rows of 1 to {rowBytesMax} bytes and at most {FileValue.ElementsMax} elements, "
                 + $"found {rowBytes} bytes and {perRow} elements");
         }
 

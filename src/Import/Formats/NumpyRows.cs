@@ -38,7 +38,7 @@ internal sealed class NumpyRows : IRowSource
         {
             try
             {
-                var header = await NumpyHeader.ReadAsync(file, ct);
+                var header = await NumpyHeader.ReadAsync(file, fields.RowBytesMax, ct);
                 columns.Add(columns is [var first, ..] && first.Header.Rows != header.Rows
                     ? throw new FormatException($"expected {first.Header.Rows} rows as in '{first.Name}.npy', found {header.Rows}")
                     : new Column(field, name, file, header));

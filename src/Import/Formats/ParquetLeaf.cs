@@ -35,6 +35,10 @@ internal sealed class ParquetLeaf<T>(
     where T : unmanaged
 {
     private const int BufferedEntries = 4096;
+
+    /// <summary>A page may store only how each text differs from the one before it, and the library expands a whole batch.</summary>
+    private const int BufferedTexts = 64;
+
     private const int ObjectBytes = 32;
     private const int EmptyPagesMax = 1024;
 
@@ -127,7 +131,8 @@ internal sealed class ParquetLeaf<T>(
             if (reader.HasNext)
             {
                 // It leaves the levels untouched, and so at 0, for a column that has none.
-                _entries = (int)reader.ReadBatch(BufferedEntries, _definitions, _repetitions, _values, out _);
+                var count = typeof(T) == typeof(ByteArray) ? BufferedTexts : BufferedEntries;
+                _entries = (int)reader.ReadBatch(count, _definitions, _repetitions, _values, out _);
                 _unread -= _entries;
                 (_entry, _value) = (0, 0);
             }

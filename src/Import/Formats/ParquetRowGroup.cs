@@ -4,7 +4,7 @@ using ParquetSharp.Schema;
 namespace MiniMilvus.Import.Formats;
 
 /// <summary>An open row group. It owns the column readers and limits the decoded size of a row, which compression can hide.</summary>
-internal sealed class ParquetRowGroup(ParquetFileReader file, int index) : IDisposable
+internal sealed class ParquetRowGroup(ParquetFileReader file, int index, int rowBytesMax) : IDisposable
 {
     /// <summary>Each open leaf column has its own buffers.</summary>
     private const int LeavesMax = 1024;
@@ -39,9 +39,9 @@ internal sealed class ParquetRowGroup(ParquetFileReader file, int index) : IDisp
     public void Count(long bytes)
     {
         RowBytes += bytes;
-        if (RowBytes > IRowSource.RowBytesMax)
+        if (RowBytes > rowBytesMax)
         {
-            throw new FormatException($"expected a row of at most {IRowSource.RowBytesMax} bytes, found a larger one");
+            throw new FormatException($"expected a row of at most {rowBytesMax} bytes, found a larger one");
         }
     }
 

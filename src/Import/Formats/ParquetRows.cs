@@ -34,19 +34,33 @@ internal sealed class ParquetRows : IRowSource
 
     public long BytesRead => _rows <= _read ? _file.Length : (long)((double)_read / _rows * _file.Length);
 
+    public long PageBytes { get; private set; }
+
+    /// <param name="pageBytesMax">A file whose pages need more memory is rejected before any of them is decompressed.</param>
     /// <param name="pool">Runs the reads, because the library blocks.</param>
-    public static async ValueTask<ParquetRows> OpenAsync(Stream file, ImportFields fields, IComputePool pool, CancellationToken ct) =>
+    public static async ValueTask<ParquetRows> OpenAsync(
+        Stream file, ImportFields fields, long pageBytesMax, IComputePool pool, CancellationToken ct) =>
         await pool.RunAsync(() => Guard(() =>
         {
             using var properties = ReaderProperties.GetDefaultReaderProperties();
             properties.EnableBufferedStream();
             properties.EnablePageChecksumVerification();
-            properties.BufferSize = 1024 * 1024;
+            properties.BufferSize = ParquetPages.ReadBufferBytes;
             var patched = new PatchedStream(file, ParquetFooter.FindPatches(file));
-            return new ParquetRows(file, pool, new ParquetFileReader(patched, properties, leaveOpen: true), fields);
+            var rows = new ParquetRows(file, pool, new ParquetFileReader(patched, properties, leaveOpen: true), fields);
+            rows.MeasurePages(pageBytesMax, ct);
+            return rows;
         }), ct);
 
     public async ValueTask<RowChunk?> ReadAsync(CancellationToken ct) => await _pool.RunAsync(() => Guard(Read), ct);
+
+    public async ValueTask ReleasePagesAsync() => await _pool.RunAsync(
+        () =>
+        {
+            _group?.Dispose();
+            _group = null;
+            return true;
+        }, CancellationToken.None);
 
     public async ValueTask DisposeAsync()
     {
@@ -60,8 +74,28 @@ internal sealed class ParquetRows : IRowSource
         await _file.DisposeAsync();
     }
 
+    private void MeasurePages(long bytesMax, CancellationToken ct)
+    {
+        var schema = _reader.FileMetaData.Schema;
+        var names = _columns.Select(c => c.Name).ToHashSet();
+        var leaves = Enumerable.Range(0, schema.NumColumns).Where(leaf => names.Contains(schema.ColumnRoot(leaf).Name)).ToHashSet();
+        PageBytes = ParquetPages.Measure(_file, leaves, ct);
+        if (PageBytes > bytesMax)
+        {
+            _reader.Dispose();
+            throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge,
+                $"its pages need {(PageBytes >> 20) + 1} MiB of memory, and an import may use {bytesMax >> 20} MiB; "
+                + "write it with smaller pages or row groups, skip columns, or provide more memory");
+        }
+    }
+
     private RowChunk? Read()
     {
+        if (_group is null && _leftInGroup > 0)
+        {
+            ReopenGroup();
+        }
+
         var rows = new ChunkBuilder(_fields);
         while (!rows.IsFull && (_leftInGroup > 0 || _nextGroup < _reader.FileMetaData.NumRowGroups))
         {
@@ -79,11 +113,24 @@ internal sealed class ParquetRows : IRowSource
         return rows.Build();
     }
 
+    /// <summary>Returns to the row at which the pages were released.</summary>
+    private void ReopenGroup()
+    {
+        var left = _leftInGroup;
+        _nextGroup--;
+        OpenNextGroup();
+        for (; _leftInGroup > left; _leftInGroup--)
+        {
+            _group!.BeginRow();
+            Array.ForEach(_nodes, node => node.Read());
+        }
+    }
+
     private void OpenNextGroup()
     {
         _group?.Dispose();
         _group = null;
-        var group = _group = new ParquetRowGroup(_reader, _nextGroup++);
+        var group = _group = new ParquetRowGroup(_reader, _nextGroup++, _fields.RowBytesMax);
         _leftInGroup = group.Rows;
         _nodes = _leftInGroup > 0 ? [.. _columns.Select(c => ParquetNode.Open(c.Node, group))] : [];
     }

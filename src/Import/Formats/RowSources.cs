@@ -66,7 +66,7 @@ internal static partial class RowSources
             {
                 Numpy => await NumpyRows.OpenAsync([.. paths.Zip(files, (p, f) => (Path.GetFileNameWithoutExtension(p), f))], fields, ct),
                 ".csv" or ".tsv" => await CsvRows.OpenAsync(files[0], fields, separators, options, ct),
-                ".parquet" => await OpenParquetAsync(files[0], fields, pool, ct),
+                ".parquet" => await OpenParquetAsync(files[0], fields, options.MemoryBytes, pool, ct),
                 _ => await JsonRows.OpenAsync(files[0], fields, ct),
             };
         }
@@ -126,8 +126,9 @@ internal static partial class RowSources
             error.Message, m => $"row {numberOf(int.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture))}", 1), error);
 
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional Parquet package.</summary>
-    private static async Task<IRowSource> OpenParquetAsync(Stream file, ImportFields fields, IComputePool pool, CancellationToken ct) =>
-        await ParquetRows.OpenAsync(file, fields, pool, ct);
+    private static async Task<IRowSource> OpenParquetAsync(
+        Stream file, ImportFields fields, long pageBytesMax, IComputePool pool, CancellationToken ct) =>
+        await ParquetRows.OpenAsync(file, fields, pageBytesMax, pool, ct);
 
     [GeneratedRegex(@"\brow ([0-9]{1,9})\b")]
     private static partial Regex RowNumber();

@@ -131,6 +131,10 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
 
     public static List<string> UnfilledFieldsOf(IEnumerable<ImportFile> files) => [.. files.SelectMany(f => f.UnfilledFields ?? [])];
 
+    /// <summary>Null unless the import is running and cannot proceed.</summary>
+    public static string? WaitOf(ImportRecord import) =>
+        import.HasEnded ? null : import.Files.Select(f => f.WaitsFor).FirstOrDefault(wait => wait is not null);
+
     private static IEnumerable<ImportRecord> ImportsOf(CatalogSnapshot snapshot, string database, string name)
     {
         Catalog.RequireDatabase(snapshot, database);
@@ -169,6 +173,11 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
         if (UnfilledFieldsOf(import.Files) is [_, ..] unfilled)
         {
             Add("unfilled_fields", string.Join(',', unfilled));
+        }
+
+        if (WaitOf(import) is { } wait)
+        {
+            Add("waiting_for", wait);
         }
 
         if (import.Reason.Length > 0)

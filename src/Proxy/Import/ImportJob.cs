@@ -16,7 +16,7 @@ namespace MiniMilvus.Proxy.Import;
 
 /// <summary>
 /// One attempt at an import: reads its files one after another and writes their rows into its part of the partition. While a chunk is being
-/// written, the next one is read; no more is in memory.
+/// written, the next one is read; no more is in memory. If the write stalls, the job frees the file's pages and says why it waits.
 /// </summary>
 /// <param name="import">As it was begun.</param>
 /// <param name="progress">Told of each chunk that is written.</param>
@@ -30,7 +30,7 @@ internal sealed class ImportJob(
     private const long BufferBytes = 5 * IRowSource.ChunkBytes;
 
     private ImportRecord _import = import;
-    private readonly ImportOptions _options = ImportOptions.Of(import.Options);
+    private readonly ImportOptions _options = ImportOptions.Of(import.Options) with { MemoryBytes = place.Pages.BytesMax };
     private readonly Contracts.Wire.Schema.CollectionSchema _schema = SchemaOf(collection);
 
     public ImmutableArray<ImportFile> Files { get; private set; } = import.Files;
@@ -69,6 +69,7 @@ internal sealed class ImportJob(
 
         Report(at, Files[at] with
         {
+            WaitsFor = null,
             Bytes = bytes <= options.ImportFileBytesMax ? bytes : throw MiniMilvusException.Invalid(
                 $"{Name(at)}: expected at most {options.ImportFileBytesMax} bytes, found {bytes}; split it"),
         });
@@ -77,18 +78,21 @@ internal sealed class ImportJob(
     private async Task ReadAsync(int at, CancellationToken ct)
     {
         var (rows, writing) = (0L, Task.CompletedTask);
+        var stall = new TaskCompletionSource<string>();
         using var buffers = place.Memory.Charge(BufferBytes);
+        using var pages = place.Pages.Charge();
         try
         {
             var listed = ImportHandler.SkippedColumnsOf(Files.Take(at));
             var listedFields = ImportHandler.UnfilledFieldsOf(Files.Take(at));
             await using var source = await OpenAsync(Files[at].Paths, ct);
-            while (await RowSources.ReadAsync(source, rows, ct) is { } chunk)
+            while (await ReadChunkAsync(source) is { } chunk)
             {
                 var writes = await writer.PrepareAsync(collection, _import.Part, chunk, rows, ct);
-                await writing;
+                await FinishWriteAsync(source);
                 Report(at, Files[at] with { Rows = rows });
-                writing = writer.WriteAsync(collection, writes, ct);
+                stall = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+                writing = writer.WriteAsync(collection, writes, reason => stall.TrySetResult(reason), ct);
                 rows += chunk.Rows;
                 var skipped = chunk.Skipped.Except(listed).Take(ImportFields.SkippedMax - listed.Count).ToImmutableArray();
                 var unfilled = chunk.Unfilled.Except(listedFields).ToImmutableArray();
@@ -100,7 +104,7 @@ internal sealed class ImportJob(
                 });
             }
 
-            await writing;
+            await FinishWriteAsync(source);
             Report(at, Files[at] with { Rows = rows, BytesRead = Files[at].Bytes });
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
@@ -111,6 +115,32 @@ internal sealed class ImportJob(
         {
             // What failed has been thrown; a write that is still under way belongs to a part that nobody will see.
             await Task.WhenAny(writing);
+        }
+
+        async ValueTask<RowChunk?> ReadChunkAsync(IRowSource source)
+        {
+            if (pages.Bytes < source.PageBytes)
+            {
+                Report(at, Files[at] with { WaitsFor = "memory that the pages of other imports use" });
+                pages.Absorb(await place.Pages.ReserveAsync(source.PageBytes, ct));
+                Report(at, Files[at] with { WaitsFor = null });
+            }
+
+            return await RowSources.ReadAsync(source, rows, ct);
+        }
+
+        // The pages may be the very memory that the write waits for.
+        async Task FinishWriteAsync(IRowSource source)
+        {
+            if (await Task.WhenAny(writing, stall.Task) != writing)
+            {
+                await source.ReleasePagesAsync();
+                pages.Resize(0);
+                Report(at, Files[at] with { WaitsFor = $"writes to be accepted: {await stall.Task}" });
+            }
+
+            await writing;
+            Report(at, Files[at] with { WaitsFor = null });
         }
     }
 

@@ -12,4 +12,7 @@ public sealed record ImportPlace(IImportFiles Files, IComputePool Pool, bool IsA
 {
     /// <summary>Counts the buffers of running imports.</summary>
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unbounded;
+
+    /// <summary>For the Parquet pages of all running imports. Its size also limits that of a row.</summary>
+    public MemoryQuota Pages { get; init; } = new(long.MaxValue);
 }

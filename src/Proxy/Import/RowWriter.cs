@@ -41,9 +41,21 @@ internal sealed class RowWriter(
         }
     }
 
-    public async Task WriteAsync(CollectionRecord collection, IReadOnlyList<ShardWrite> writes, CancellationToken ct)
+    /// <param name="onStalled">Is told the error of a shard that has rejected the rows for several seconds.</param>
+    public async Task WriteAsync(
+        CollectionRecord collection, IReadOnlyList<ShardWrite> writes, Action<string> onStalled, CancellationToken ct)
     {
-        await Task.WhenAll(writes.Select(write => Retry.RunAsync(
+        var retry = new Retry(time, s_pauseFirst, s_pauseMax)
+        {
+            Failed = (_, pause, error) =>
+            {
+                if (pause >= s_pauseMax)
+                {
+                    onStalled(error.Message);
+                }
+            },
+        };
+        await Task.WhenAll(writes.Select(write => retry.RunAsync(
             "appending rows of a file", token => runner.RunAsync(collection, new Plan(router, write), keyed: null, token), ct).AsTask()));
         metrics.Inserted(writes.Sum(w => (long)w.Rows));
     }

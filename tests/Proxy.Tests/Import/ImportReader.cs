@@ -30,6 +30,8 @@ internal sealed class ImportReader(CollectionSchema schema, params KeyValuePair<
     {
     }
 
+    public long MemoryBytes { get; init; } = 1 << 30;
+
     public static byte[] Fixture(string name) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Import", "Files", name));
 
     /// <summary>A .npy file as numpy.save writes it.</summary>
@@ -61,7 +63,7 @@ internal sealed class ImportReader(CollectionSchema schema, params KeyValuePair<
 
     public ValueTask<IRowSource> OpenAsync(params (string Name, byte[] Bytes)[] files) => RowSources.OpenAsync(
         [.. files.Select(f => f.Name)], [.. files.Select(f => new MemoryStream(f.Bytes))], schema,
-        ImportOptions.Of(options), this, default);
+        ImportOptions.Of(options) with { MemoryBytes = MemoryBytes }, this, default);
 
     public static CollectionSchema Schema(string fields)
     {

@@ -23,4 +23,8 @@ public sealed record ImportFile(ImmutableArray<string> Paths)
     /// <summary>The fields for which it has no column, except those that an earlier file lists. Null if there are none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<string>? UnfilledFields { get; init; }
+
+    /// <summary>Why its next rows cannot be written at the moment. Null if they can.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? WaitsFor { get; init; }
 }

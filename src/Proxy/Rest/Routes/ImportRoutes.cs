@@ -165,6 +165,10 @@ internal static class ImportRoutes
         {
             json.WriteString("reason", import.Reason);
         }
+        else if (ImportHandler.WaitOf(import) is { } wait)
+        {
+            json.WriteString("reason", $"waiting for {wait}");
+        }
     }
 
     private static string Text(long id) => id.ToString(CultureInfo.InvariantCulture);
