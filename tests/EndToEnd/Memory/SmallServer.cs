@@ -25,10 +25,16 @@ public sealed class SmallServer : IAsyncLifetime
 
     internal ServerProcess Process { get; private set; } = null!;
 
-    public async ValueTask InitializeAsync()
+    /// <summary>Starts the server without rows.</summary>
+    public async Task StartAsync()
     {
         var command = ServerProcess.Command(Folder.Data, "--coordinator.pChannels", "1");
         Process = await ServerProcess.StartAsync(["env", $"DOTNET_GCHeapHardLimit={256 << 20:x}", .. command]);
+    }
+
+    public async ValueTask InitializeAsync()
+    {
+        await StartAsync();
         await CreateAsync(Collection);
         using var client = Process.Connect();
         FirstToken = (await client.GetCollection(Collection).SubscribeAsync(subscription: "holds_the_log").FirstAsync()).Token;

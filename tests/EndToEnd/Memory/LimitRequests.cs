@@ -1,0 +1,269 @@
+using System.Net.Http.Json;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Grpc.Core;
+using Grpc.Net.Client;
+using MiniMilvus.Contracts;
+using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Launcher;
+using ParquetSharp;
+using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
+using Status = MiniMilvus.Contracts.Wire.Common.Status;
+
+namespace MiniMilvus.EndToEnd;
+
+/// <summary>Sends requests of a given size to a <see cref="SmallServer"/>, once each, and returns their status.</summary>
+public sealed class LimitRequests : IAsyncLifetime
+{
+    /// <summary>2,300 texts of 20 KB, and 250,000 short rows.</summary>
+    public const string Texts = "texts", Numbers = "numbers";
+
+    /// <summary>In place of a code: an import failed, and named its file.</summary>
+    public const int JobFailed = -1;
+
+    private const string Neighbor = "neighbor", Searched = "searched", Written = "written";
+    private const int TextBytes = 3000;
+
+    private static readonly object s_text = new { fieldName = "t", dataType = "VarChar", elementTypeParams = new { max_length = 65_535 } };
+
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private GrpcChannel _channel = null!;
+
+    public SmallServer Server { get; } = new();
+
+    private MilvusService.MilvusServiceClient Client => new(_channel);
+
+    public async ValueTask InitializeAsync()
+    {
+        await Server.StartAsync();
+        var options = new GrpcChannelOptions { HttpHandler = Http2Handler.Create(), DisposeHttpClient = true };
+        options.MaxReceiveMessageSize = null;
+        _channel = GrpcChannel.ForAddress($"http://{Server.Process.GrpcAddress}", options);
+        await CreateAsync(Neighbor);
+        await FillAsync(Texts, rows: 2_300, batch: 100, new string('x', 20_000));
+        await FillAsync(Numbers, rows: 250_000, batch: 50_000, text: null);
+        await FillAsync(Searched, rows: 16_384, batch: 16_384, text: null);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _http.Dispose();
+        _channel.Dispose();
+        await Server.DisposeAsync();
+    }
+
+    public async Task WriteToNeighborAsync() => AssertOk((await Client.InsertAsync(RowsOf(Neighbor, first: 0, count: 1))).Status);
+
+    public Task<Status> PadRestAsync(int bytes) =>
+        PostAsync("collections/has", new StringContent($$"""{"collectionName": "{{Texts}}"}""".PadRight(bytes)));
+
+    public async Task<Status> PadGrpcAsync(int bytes, bool isCompressed)
+    {
+        var request = new HasCollectionRequest { CollectionName = Texts, Base = new() { Properties = { ["pad"] = new('x', bytes) } } };
+        Metadata headers = isCompressed ? [new("grpc-internal-encoding-request", "gzip")] : [];
+        return (await Client.HasCollectionAsync(request, headers)).Status;
+    }
+
+    public Task<Status> InsertTextsOverRestAsync(int rows)
+    {
+        var data = Enumerable.Range(0, rows).Select(id => new { id, v = new[] { id, 1 }, t = new string('x', TextBytes) });
+        return WithCollectionAsync(() => PostAsync("entities/insert", new { collectionName = Written, data }), s_text);
+    }
+
+    public Task<Status> InsertTextsAsync(int rows) => InsertAsync(rows, [s_text], TextColumn(rows, new string('x', TextBytes)));
+
+    public Task<Status> InsertShortRowsAsync(int rows) => InsertAsync(rows, []);
+
+    public Task<Status> InsertArraysAsync(int rows)
+    {
+        var array = new ScalarField { LongData = new() { Data = { new long[4000] } } };
+        var arrays = new ArrayArray { ElementType = DataType.Int64, Data = { Enumerable.Repeat(array, rows) } };
+        var field = new { fieldName = "a", dataType = "Array", elementDataType = "Int64", elementTypeParams = new { max_capacity = 4096 } };
+        return InsertAsync(rows, [field], new FieldData { FieldName = "a", Type = DataType.Array, Scalars = new() { ArrayData = arrays } });
+    }
+
+    public Task<Status> InsertWideRowAsync(int bytes)
+    {
+        var texts = new StringArray { Data = { Enumerable.Repeat(new string('x', 32_768), bytes / 32_768) } };
+        var arrays = new ArrayArray { ElementType = DataType.VarChar, Data = { new ScalarField { StringData = texts } } };
+        var limits = new { max_capacity = 4096, max_length = 65_535 };
+        var field = new { fieldName = "a", dataType = "Array", elementDataType = "VarChar", elementTypeParams = limits };
+        return InsertAsync(1, [field], new FieldData { FieldName = "a", Type = DataType.Array, Scalars = new() { ArrayData = arrays } });
+    }
+
+    public Task<Status> CountAsync(string filter) => QueryAsync(Neighbor, filter, "count(*)");
+
+    public async Task<Status> QueryAsync(string collection, string filter, string field, string? order = null)
+    {
+        var request = new QueryRequest { CollectionName = collection, Expr = filter, OutputFields = { field } };
+        if (order is not null)
+        {
+            request.QueryParams.Add(new KeyValuePair { Key = "order_by_fields", Value = order });
+        }
+
+        return (await Client.QueryAsync(request)).Status;
+    }
+
+    public Task<Status> QueryKeysOverRestAsync(int count) => PostAsync("entities/query", new
+    {
+        collectionName = Neighbor,
+        filter = "id in {keys}",
+        exprParams = new { keys = Enumerable.Range(0, count) },
+    });
+
+    public Task<Status> SearchAsync(int queries, int limit, bool isRange = false) => PostAsync("entities/search", new
+    {
+        collectionName = limit == 1 ? Neighbor : Searched,
+        data = Enumerable.Repeat(new float[2], queries),
+        limit,
+        searchParams = new { @params = isRange ? new { radius = 1e12 } : new object() },
+    });
+
+    public Task<Status> HybridSearchAsync(int searches, int limit) => PostAsync("entities/hybrid_search", new
+    {
+        collectionName = Searched,
+        search = Enumerable.Repeat(new { annsField = "v", data = new[] { new float[2] }, limit }, searches),
+        rerank = new { strategy = "rrf" },
+        limit = 1,
+    });
+
+    public Task<Status> AnalyzeAsync(params string[] text) => PostAsync("common/run_analyzer", new { text });
+
+    /// <summary>Most of the row is skipped, because a stored row has at most <c>Proxy:MessageBytesMax</c>.</summary>
+    public async Task<Status> ImportRowAsync(string format, int bytes)
+    {
+        var pad = new string('x', bytes);
+        var text = format == "csv" ? $"id,v,pad\n1,\"[1,2]\",\"{pad}\"\n" : $$"""[{"id": 1, "v": [1, 2], "pad": "{{pad}}"}]""";
+        await File.WriteAllTextAsync(PathOf($"row.{format}"), text);
+        return await WithCollectionAsync(() => ImportAsync($"row.{format}"));
+    }
+
+    /// <summary>The page has vectors as padded text, so that little is stored.</summary>
+    public Task<Status> ImportPageAsync(int bytes)
+    {
+        var vector = "[1,2]".PadRight(32_768);
+        var rows = bytes / vector.Length;
+        using var builder = new WriterPropertiesBuilder();
+        using var properties = builder.DisableDictionary().DataPagesize(1 << 30).Compression(Compression.Zstd).Build();
+        using (var writer = new ParquetFileWriter(PathOf("page.parquet"), [new Column<long>("id"), new Column<string>("v")], properties))
+        {
+            using var group = writer.AppendRowGroup();
+            Write(group, Enumerable.Range(0, rows).Select(id => (long)id));
+            Write(group, Enumerable.Repeat(vector, rows));
+            writer.Close();
+        }
+
+        return WithCollectionAsync(() => ImportAsync("page.parquet"));
+
+        static void Write<T>(RowGroupWriter group, IEnumerable<T> values)
+        {
+            using var column = group.NextColumn().LogicalWriter<T>();
+            column.WriteBatch(values.ToArray());
+        }
+    }
+
+    private static void AssertOk(Status status) => Assert.True(status.Code == 0, status.Reason);
+
+    private static FieldData TextColumn(int rows, string text) => new()
+    {
+        FieldName = "t",
+        Type = DataType.VarChar,
+        Scalars = new() { StringData = new() { Data = { Enumerable.Repeat(text, rows) } } },
+    };
+
+    private static InsertRequest RowsOf(string collection, int first, int count, params FieldData[] more)
+    {
+        var keys = new LongArray { Data = { Enumerable.Range(first, count).Select(id => (long)id) } };
+        var vectors = new VectorField { Dim = 2, FloatVector = new() { Data = { Enumerable.Range(0, 2 * count).Select(i => (float)i) } } };
+        return new InsertRequest
+        {
+            CollectionName = collection,
+            NumRows = (uint)count,
+            FieldsData =
+            {
+                new FieldData { FieldName = "id", Type = DataType.Int64, Scalars = new() { LongData = keys } },
+                new FieldData { FieldName = "v", Type = DataType.FloatVector, Vectors = vectors },
+                more,
+            },
+        };
+    }
+
+    private string PathOf(string file) => Path.Combine(Server.Folder.Data, "import", file);
+
+    private Task<JsonNode> CreateAsync(string collectionName, params object[] more)
+    {
+        object[] fields =
+        [
+            new { fieldName = "id", dataType = "Int64", isPrimary = true },
+            new { fieldName = "v", dataType = "FloatVector", elementTypeParams = new { dim = 2 } },
+            .. more,
+        ];
+        object[] indexParams = [new { fieldName = "v", indexName = "v", metricType = "L2", indexType = "FLAT" }];
+        return Server.PostAsync("collections/create", new { collectionName, schema = new { fields }, indexParams });
+    }
+
+    private async Task FillAsync(string collectionName, int rows, int batch, string? text)
+    {
+        await CreateAsync(collectionName, text is null ? [] : [s_text]);
+        for (var first = 0; first < rows; first += batch)
+        {
+            var request = RowsOf(collectionName, first, batch, text is null ? [] : [TextColumn(batch, text)]);
+            AssertOk((await Client.InsertAsync(request)).Status);
+        }
+
+        await Server.PostAsync("collections/flush", new { collectionName });
+    }
+
+    private Task<Status> InsertAsync(int rows, object[] fields, params FieldData[] columns) =>
+        WithCollectionAsync(async () => (await Client.InsertAsync(RowsOf(Written, first: 0, rows, columns))).Status, fields);
+
+    /// <summary>The read makes sure that the query node has taken in the rows too.</summary>
+    private async Task<Status> WithCollectionAsync(Func<Task<Status>> write, params object[] fields)
+    {
+        await CreateAsync(Written, fields);
+        try
+        {
+            var status = await write();
+            AssertOk(await QueryAsync(Written, "", "count(*)"));
+            return status;
+        }
+        finally
+        {
+            await Server.PostAsync("collections/drop", new { collectionName = Written });
+        }
+    }
+
+    private async Task<Status> ImportAsync(string file)
+    {
+        string[][] files = [[file]];
+        var options = new { skip_columns = "pad" };
+        var job = await Server.PostAsync("jobs/import/create", new { collectionName = Written, files, options });
+        JsonNode found = null!;
+        await BackgroundProcess.WaitAsync([], async () =>
+        {
+            found = await Server.PostAsync("jobs/import/describe", job);
+            return ((string?)found["state"] is "Completed" or "Failed" ? 0 : 1, $"expected the import to end, found {found}");
+        });
+        if ((string?)found["reason"] is not { } reason)
+        {
+            return new Status();
+        }
+
+        Assert.Contains(file, reason, StringComparison.Ordinal);
+        return new Status { Code = JobFailed, Reason = reason };
+    }
+
+    private Task<Status> PostAsync(string route, object body) =>
+        PostAsync(route, new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(body)));
+
+    private async Task<Status> PostAsync(string route, HttpContent content)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{Server.Process.GrpcAddress}/v2/vectordb/{route}");
+        request.Content = content;
+        request.Headers.ExpectContinue = true; // The server may answer without reading the body.
+        using var response = await _http.SendAsync(request);
+        var answer = (await response.Content.ReadFromJsonAsync<JsonNode>())!;
+        return new Status { Code = (int)answer["code"]!, Reason = (string?)answer["message"] ?? "" };
+    }
+}
