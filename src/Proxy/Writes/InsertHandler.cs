@@ -73,6 +73,7 @@ internal sealed class InsertHandler(
         CollectionRecord collection, InsertRequest request, bool mayReplace, CancellationToken ct)
     {
         var keyRule = KeyRuleOf(collection, request);
+        await room.Current.ReserveAsync(RowMemory.Of(collection.Schema, request.FieldsData, request.NumRows), presentBytes: 0, ct);
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         var keys = rows.Keys ?? throw MiniMilvusException.Invalid("dry run: expected the primary keys of the rows, found none");
         var isNewPartition = request.PartitionName.Length > 0 && collection.Partitions.All(p => p.Name != request.PartitionName);
