@@ -144,7 +144,7 @@ internal static class VectorFile
 
         for (var index = 0; index < reader.FileMetaData.NumRowGroups; index++)
         {
-            using var group = new ParquetRowGroup(reader, index);
+            using var group = new ParquetRowGroup(reader, index, Array.MaxLength);
             ParquetNode? column = null;
             for (var left = group.Rows; left > 0; left--)
             {

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace MiniMilvus.Import.Formats;
 
 /// <summary>
@@ -10,9 +8,6 @@ internal static class ParquetPages
 {
     /// <summary>The library reads each column through a buffer of up to this size.</summary>
     public const int ReadBufferBytes = 1024 * 1024;
-
-    /// <summary>The footer's length and the magic number.</summary>
-    private const int TrailerBytes = 8;
 
     /// <summary>An entry of a decoded dictionary, without its text.</summary>
     private const int EntryBytes = 16;
@@ -32,11 +27,7 @@ internal static class ParquetPages
 
     private static Dictionary<(int Group, int Leaf), Chunk> ReadChunks(Stream file, IReadOnlySet<int> leaves)
     {
-        Span<byte> trailer = stackalloc byte[TrailerBytes];
-        file.Position = file.Length - TrailerBytes;
-        file.ReadExactly(trailer);
-        file.Position = file.Length - TrailerBytes - BinaryPrimitives.ReadUInt32LittleEndian(trailer);
-
+        _ = ParquetFooter.TrySeek(file);
         var chunks = new Dictionary<(int Group, int Leaf), Chunk>();
         new ThriftReader(file).ReadStruct((path, value) =>
         {

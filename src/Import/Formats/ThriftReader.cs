@@ -1,14 +1,18 @@
 using System.Runtime.InteropServices;
+using System.Text;
 
 namespace MiniMilvus.Import.Formats;
 
 /// <summary>
-/// Finds the integers in a struct of Thrift's compact protocol, in which Parquet stores its footer and its page headers. It skips all other
-/// values. See thrift-compact-protocol.md in the Thrift repository.
+/// Visits the values in a struct of Thrift's compact protocol, in which Parquet stores its footer and its page headers.
+/// See thrift-compact-protocol.md in the Thrift repository.
 /// </summary>
 internal sealed class ThriftReader(Stream stream)
 {
     private const int DepthMax = 64;
+
+    /// <summary>A longer text is cut off.</summary>
+    private const int TextBytesMax = 1024;
 
     /// <summary>A list with this size in its header has its real size behind it.</summary>
     private const int LongList = 15;
@@ -32,6 +36,12 @@ internal sealed class ThriftReader(Stream stream)
         Struct,
         Uuid,
     }
+
+    /// <summary>Receives the path of each nested struct, when the stream is at its first field.</summary>
+    public Action<ReadOnlySpan<int>>? OnStruct { get; init; }
+
+    /// <summary>Receives the path of each text, and a function that reads it.</summary>
+    public Action<ReadOnlySpan<int>, Func<string>>? OnText { get; init; }
 
     /// <summary>Throws <see cref="FormatException"/> for anything but a struct.</summary>
     /// <param name="onInteger">Receives the field ids and list indexes that lead to each integer, and its value.</param>
@@ -76,12 +86,13 @@ internal sealed class ThriftReader(Stream stream)
                 Skip(16);
                 break;
             case Type.Binary:
-                Skip(ReadUnsigned());
+                ReadText();
                 break;
             case Type.List or Type.Set:
                 ReadList(onInteger);
                 break;
             case Type.Struct:
+                OnStruct?.Invoke(CollectionsMarshal.AsSpan(_path));
                 ReadStruct(onInteger);
                 break;
             default:
@@ -89,6 +100,21 @@ internal sealed class ThriftReader(Stream stream)
         }
 
         _path.RemoveAt(_path.Count - 1);
+    }
+
+    private void ReadText()
+    {
+        var length = ReadUnsigned();
+        Skip(length);
+        OnText?.Invoke(CollectionsMarshal.AsSpan(_path), () =>
+        {
+            var bytes = new byte[Math.Min(length, TextBytesMax)];
+            var end = stream.Position;
+            stream.Position = end - (long)length;
+            stream.ReadExactly(bytes);
+            stream.Position = end;
+            return Encoding.UTF8.GetString(bytes);
+        });
     }
 
     private void ReadList(Action<ReadOnlySpan<int>, long> onInteger)
