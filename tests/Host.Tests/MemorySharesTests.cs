@@ -17,11 +17,11 @@ public sealed class MemorySharesTests
     }
 
     [Theory]
-    [InlineData(0, 256, 128)]
-    [InlineData(0, 8192, 4096)]
+    [InlineData(0, 384, 128)]
+    [InlineData(0, 6144, 2048)]
     [InlineData(396, 8192, 200)]
     [InlineData(32, 8192, 64)]
-    [InlineData(8192, 256, 128)]
+    [InlineData(8192, 384, 128)]
     public void One_call_fits_both_the_heap_and_the_memory_limit(long limit, long heap, long expected) =>
         Assert.Equal(expected * MiB, MemoryShares.CallBytesMax(new HostOptions { MemoryBytesMax = limit * MiB }, heap * MiB));
 

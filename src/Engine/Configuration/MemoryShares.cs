@@ -49,11 +49,14 @@ internal static class MemoryShares
         _ => options.MemoryBytesMax,
     };
 
-    /// <summary>What one call may use: half of the heap, unless that would fill the memory limit and stop other writes.</summary>
+    /// <summary>
+    /// What one call may use: a third of the heap, unless that would fill the memory limit and stop other writes. On a small heap, the
+    /// server's own objects and the arrays that the libraries keep in the shared pool can take half.
+    /// </summary>
     public static long CallBytesMax(HostOptions options, long availableBytes)
     {
         var besideRuntime = ProcessBytesMax(options, availableBytes) - ProcessMemory.RuntimeBytes;
-        return Math.Min(availableBytes / 2, Math.Max(besideRuntime / 3 * 2, CallBytesMin));
+        return Math.Min(availableBytes / 3, Math.Max(besideRuntime / 3 * 2, CallBytesMin));
     }
 
     public static HostOptions Fit(HostOptions options, long bytesMax)

@@ -35,7 +35,7 @@ internal sealed record MemoryPlan(HostOptions Options, MemoryBudget Budget)
     {
         var available = ProcessMemory.AvailableBytes;
         var bytesMax = MemoryShares.BytesMax(options, available);
-        var room = new MessageRoom(long.MaxValue, TimeProvider.System) { CallBytesMax = available / 2 };
+        var room = new MessageRoom(long.MaxValue, TimeProvider.System) { CallBytesMax = available / 3 };
         MemoryBudget? budget = null;
         budget = new MemoryBudget(bytesMax, () => budget!.ReservedBytes - room.ReservedBytes) { Messages = room };
         return new(MemoryShares.Fit(options, bytesMax), budget);

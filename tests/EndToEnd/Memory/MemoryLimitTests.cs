@@ -3,8 +3,8 @@ using MiniMilvus.Contracts.Wire.Common;
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>
-/// Tries each stated limit just below and just above, on a heap of 256 MiB, of which one call may use half (Q11, Q21). No request exhausts
-/// the memory, and another collection accepts every write meanwhile.
+/// Tries each stated limit just below and just above, on a heap of 256 MiB, of which one call may use a third (Q11, Q21). No request
+/// exhausts the memory, and another collection accepts every write meanwhile.
 /// </summary>
 [Trait("Speed", "Slow")]
 public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<LimitRequests>
@@ -15,21 +15,21 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
     private static readonly Dictionary<string, Limit> s_limits = new()
     {
         // What the memory limits.
-        ["bytes of a REST body"] = new((r, n) => r.PadRestAsync(n), 42 * MiB, 43 * MiB),
-        ["bytes of a gRPC request"] = new((r, n) => r.PadGrpcAsync(n, isCompressed: false), 25 * MiB, 26 * MiB),
-        ["bytes of a compressed request"] = new((r, n) => r.PadGrpcAsync(n, isCompressed: true), 19 * MiB, 20 * MiB),
-        ["texts of a REST insert"] = new((r, n) => r.InsertTextsOverRestAsync(n), 5_200, 5_700),
-        ["texts of a gRPC insert"] = new((r, n) => r.InsertTextsAsync(n), 5_200, 5_700),
-        ["short rows of an insert"] = new((r, n) => r.InsertShortRowsAsync(n), 520_000, 650_000),
-        ["arrays of small numbers"] = new((r, n) => r.InsertArraysAsync(n), 1_400, 1_650),
-        ["keys in a filter"] = new((r, n) => r.CountAsync($"id in [{string.Join(',', Enumerable.Range(0, n))}]"), 550_000, 590_000),
-        ["keys in a REST template"] = new((r, n) => r.QueryKeysOverRestAsync(n), 380_000, 440_000),
-        ["conditions in a filter"] = new((r, n) => r.CountAsync(Repeat("id==1", n, " or ")), 175_000, 190_000),
-        ["texts of a result"] = new((r, n) => r.QueryAsync(LimitRequests.Texts, $"id < {n}", "t"), 2_150, 2_250),
-        ["rows of an ordering"] = new((r, n) => r.QueryAsync(LimitRequests.Numbers, $"id < {n}", "id", "id:desc"), 220_000, 250_000),
-        ["hits of a search"] = new((r, n) => r.SearchAsync(queries: n, limit: 16_384), 37, 40),
-        ["hits of a range search"] = new((r, n) => r.SearchAsync(queries: n, limit: 16_384, isRange: true), 37, 1_000),
-        ["hits of a hybrid search"] = new((r, n) => r.HybridSearchAsync(searches: n, limit: 16_384), 35, 55),
+        ["bytes of a REST body"] = new((r, n) => r.PadRestAsync(n), 28 * MiB, 29 * MiB),
+        ["bytes of a gRPC request"] = new((r, n) => r.PadGrpcAsync(n, isCompressed: false), 16 * MiB, 18 * MiB),
+        ["bytes of a compressed request"] = new((r, n) => r.PadGrpcAsync(n, isCompressed: true), 12 * MiB, 14 * MiB),
+        ["texts of a REST insert"] = new((r, n) => r.InsertTextsOverRestAsync(n), 3_450, 3_800),
+        ["texts of a gRPC insert"] = new((r, n) => r.InsertTextsAsync(n), 3_450, 3_800),
+        ["short rows of an insert"] = new((r, n) => r.InsertShortRowsAsync(n), 345_000, 435_000),
+        ["arrays of small numbers"] = new((r, n) => r.InsertArraysAsync(n), 930, 1_100),
+        ["keys in a filter"] = new((r, n) => r.CountAsync($"id in [{string.Join(',', Enumerable.Range(0, n))}]"), 365_000, 400_000),
+        ["keys in a REST template"] = new((r, n) => r.QueryKeysOverRestAsync(n), 250_000, 295_000),
+        ["conditions in a filter"] = new((r, n) => r.CountAsync(Repeat("id==1", n, " or ")), 115_000, 127_000),
+        ["texts of a result"] = new((r, n) => r.QueryAsync(LimitRequests.Texts, $"id < {n}", "t"), 1_400, 1_500),
+        ["rows of an ordering"] = new((r, n) => r.QueryAsync(LimitRequests.Numbers, $"id < {n}", "id", "id:desc"), 145_000, 170_000),
+        ["hits of a search"] = new((r, n) => r.SearchAsync(queries: n, limit: 16_384), 24, 27),
+        ["hits of a range search"] = new((r, n) => r.SearchAsync(queries: n, limit: 16_384, isRange: true), 24, 1_000),
+        ["hits of a hybrid search"] = new((r, n) => r.HybridSearchAsync(searches: n, limit: 16_384), 23, 37),
 
         // Fixed limits. Where the memory is less, it rejects both requests.
         ["characters of a filter"] = new((r, n) => r.CountAsync("id==1".PadRight(n)), 1 << 24, (1 << 24) + 1) { BelowGets = TooLarge },
@@ -39,7 +39,7 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
         ["queries of a search"] = new((r, n) => r.SearchAsync(queries: n, limit: 1), 16_384, 16_385) { AboveGets = Invalid },
         ["searches of a hybrid search"] = new((r, n) => r.HybridSearchAsync(searches: n, limit: 1), 1_024, 1_025) { AboveGets = Invalid },
         ["characters of a text"] = new((r, n) => r.AnalyzeAsync(Repeat("a ", n / 2)), 1 << 20, (1 << 20) + 2) { AboveGets = Invalid },
-        ["tokens, in 1,024s"] = new((r, n) => r.AnalyzeAsync([.. Enumerable.Repeat(Repeat("a ", 1024), n)]), 900, 1_025),
+        ["tokens, in 1,024s"] = new((r, n) => r.AnalyzeAsync([.. Enumerable.Repeat(Repeat("a ", 1024), n)]), 600, 1_025),
         ["bytes of a row"] = new((r, n) => r.InsertWideRowAsync(n), (4 * MiB) - 65_536, (4 * MiB) + 65_536),
 
         // Jobs.
