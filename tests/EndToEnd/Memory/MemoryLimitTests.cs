@@ -10,7 +10,7 @@ namespace MiniMilvus.EndToEnd;
 public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<LimitRequests>
 {
     private const int MiB = 1 << 20;
-    private const int Invalid = 1100, TooLarge = 1102;
+    private const int Backpressure = 8, Invalid = 1100, TooLarge = 1102;
 
     private static readonly Dictionary<string, Limit> s_limits = new()
     {
@@ -57,7 +57,7 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
         var limit = s_limits[name];
         foreach (var (size, expected) in new[] { (limit.Above, limit.AboveGets), (limit.Below, limit.BelowGets) })
         {
-            var answering = limit.Send(requests, size);
+            var answering = expected == 0 ? SendUntilAcceptedAsync(limit, size) : limit.Send(requests, size);
             do
             {
                 await requests.WriteToNeighborAsync();
@@ -68,6 +68,20 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
             Assert.True(answer.Code == expected, $"{size}: expected code {expected}, found {answer}");
             await requests.Server.AssertReleasedAsync();
         }
+    }
+
+    /// <summary>The rows of earlier cases can cause backpressure, which must end.</summary>
+    private async Task<Status> SendUntilAcceptedAsync(Limit limit, int size)
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var answer = await limit.Send(requests, size);
+        while (answer.Code == Backpressure && !deadline.IsCancellationRequested)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1));
+            answer = await limit.Send(requests, size);
+        }
+
+        return answer;
     }
 
     private static string Repeat(string text, int count, string separator = "") => string.Join(separator, Enumerable.Repeat(text, count));
