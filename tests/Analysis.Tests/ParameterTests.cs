@@ -88,7 +88,7 @@ public sealed class ParameterTests
 
     [Fact]
     public void A_version_from_a_later_release_is_rejected() =>
-        AssertRejected(() => FieldAnalyzers.Of(Text("{}", version: 5)), ErrorReason.NotSupported, "found 5");
+        AssertRejected(() => FieldAnalyzers.Of(Text("{}", version: 6)), ErrorReason.NotSupported, "found 6");
 
     private static void AssertRejected(Func<object> create, ErrorReason reason, string message)
     {
