@@ -57,7 +57,7 @@ internal static partial class CommandLine
                 {
                     "backup" or "restore" => s_cleaningTimeMax,
                     "export" or "import" or "tail" => s_streamingStopTimeMax,
-                    _ => null, // A server hears signals by itself, and what only looks ends at once.
+                    _ => null, // A server handles signals itself, and read-only commands exit at once.
                 },
             }, ct);
     }
