@@ -9,6 +9,7 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.StreamingNode.Append;
@@ -68,6 +69,9 @@ public sealed class StreamingNodeRole(
 
     /// <summary>With <see cref="Objects"/>, it lets an owner load the keys of its shards. It must be able to start anywhere.</summary>
     public ILogReader? Reader { get; init; }
+
+    /// <summary>Opens a local folder for the keys that do not fit in memory, or returns null if there is none.</summary>
+    public Func<IDisk?> Scratch { get; init; } = static () => null;
 
     /// <summary>The endpoint for appends, timetick signals and tail subscriptions.</summary>
     public IStreamingHandler Handler => _service;
@@ -309,7 +313,8 @@ public sealed class StreamingNodeRole(
 
             await using var keyLoader = Objects is null || Reader is null
                 ? null
-                : new KeyLoader(owner.Keys, token => owner.SignalAsync(Timestamp.Zero, token), Objects, Reader, catalog, time, logger);
+                : new KeyLoader(
+                    owner.Keys, token => owner.SignalAsync(Timestamp.Zero, token), Objects, Reader, catalog, Scratch, time, logger);
             owner.KeyLoader = keyLoader;
             owner.Throttle.Shares = _shares;
             _service.Add(owner);

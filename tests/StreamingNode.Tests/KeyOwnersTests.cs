@@ -4,6 +4,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.StreamingNode.Append;
 using MiniMilvus.StreamingNode.Keys;
+using MiniMilvus.Testing;
 using static MiniMilvus.StreamingNode.Tests.OwnerWorld;
 
 namespace MiniMilvus.StreamingNode.Tests;
@@ -36,16 +37,27 @@ public sealed class KeyOwnersTests
     }
 
     [Fact]
-    public async Task Shard_that_outgrows_the_quota_is_forgotten_and_returns_its_memory()
+    public async Task Table_that_moves_to_files_gives_the_same_answers_and_leaves_no_file()
     {
-        await using var world = new OwnerWorld { Memory = new MemoryBudget(32 * 1500, () => 0), Options = new() };
-        var owner = await OpenEmptyAsync(world);
-        await InsertAsync(owner, 0, 60);
-        Assert.InRange(world.Memory.KeyOwners.Used, 60 * 8, 1500);
-        await InsertAsync(owner, 60, 60);
-        await InsertAsync(owner, 119, 2);
-        Assert.Equal(["119 120"], await DeletesAsync(world));
-        Assert.Equal(0, world.Memory.KeyOwners.Used);
+        const int Batch = 5000, Batches = 12;
+        var (quota, disk) = (new MemoryQuota(1), new SimulatedDisk(TimeProvider.System, seed: 1).Mount());
+        using var owners = new KeyOwners(quota, default);
+        var shard = owners.Track(Channel, Schema);
+        owners.EndLoad(shard);
+        for (var batch = 0; batch < Batches; batch++)
+        {
+            // Each batch repeats half of the previous one, in the other of two partitions.
+            owners.Load(shard, new(batch % 2), Rows(batch * Batch / 2, Batch).Rows.PrimaryKeyColumn, tenants: null);
+            await owners.SpillAsync(owners.FindOversized()!, disk, default);
+            Assert.InRange(quota.Used, 0, 1000);
+        }
+
+        var keys = Rows(0, Batches * Batch).Rows.PrimaryKeyColumn;
+        Assert.Equal(Enumerable.Range(0, Batches * Batch / 2), SuspectsOf(partition: 1));
+        Assert.Equal(Enumerable.Range(Batch / 2, Batches * Batch / 2), SuspectsOf(partition: 0));
+        Assert.Empty(await disk.ListFilesAsync("", default));
+
+        List<int> SuspectsOf(long partition) => shard.Table.FindSuspects(new(new(partition), keys, null, KeyScope.OtherPartitions));
     }
 
     [Fact]
@@ -71,7 +83,7 @@ public sealed class KeyOwnersTests
     public void Table_suspects_exactly_the_keys_of_other_tenants_at_16_bytes_each()
     {
         const int Batch = 1000, Batches = 100;
-        var table = new KeyTable();
+        using var table = new KeyTable();
         for (var batch = 0; batch < Batches; batch++)
         {
             table.Add(Partition, Texts(batch, row => $"doc/{row}"), Texts(batch, row => $"tenant {row % 7}"));

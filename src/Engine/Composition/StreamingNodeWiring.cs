@@ -1,6 +1,8 @@
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Engine.Lifecycle;
 using MiniMilvus.Host;
+using MiniMilvus.Storage.Disk;
 using MiniMilvus.StreamingNode;
 
 namespace MiniMilvus.Engine.Composition;
@@ -11,6 +13,9 @@ internal static class StreamingNodeWiring
     public static StreamingNodeRole Start(Node node, CoordinatorWiring coordinator)
     {
         var process = node.Process;
+        var cacheLogger = process.Logs.CreateLogger("MiniMilvus.Cache");
+        var slot = process.Owned.Add(new OwnedResources());
+        var scratch = new Lazy<IDisk?>(new QueryCache(node.Options, process.Plan, process.Platform.Folders, slot, cacheLogger).OpenDisk);
         var role = new StreamingNodeRole(
             address: node.SessionAddress,
             woodpecker: node.Data.Log,
@@ -26,6 +31,7 @@ internal static class StreamingNodeWiring
         {
             Objects = node.Data.Objects,
             Reader = node.CreateReader(NoStations.Instance, startsAnywhere: true),
+            Scratch = () => scratch.Value,
             KeepsLastMessage = node.Process.Plan is { HasBucket: true, HasLogStores: false },
         };
         node.Owners.Local = process.Hooks.Owner(role.Handler);

@@ -211,7 +211,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
 
     /// <inheritdoc cref="IStreamingHandler.CheckKeysAsync"/>
     public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, KeyClaim claim, CancellationToken ct) =>
-        KeyLoader?.CheckAsync(shard, claim, ct) ?? new(Keys.Check(shard, claim).Check);
+        KeyLoader?.CheckAsync(shard, claim, ct) ?? new(Keys.Check(shard, claim));
 
     /// <summary>Publishes a tick of at least the given timestamp, once all earlier appends are durable.</summary>
     public ValueTask<Timestamp> SignalAsync(Timestamp atLeast, CancellationToken ct) => RequestTickAsync(atLeast, waitsForLog: true, ct);

@@ -80,7 +80,7 @@ internal sealed class WriteConflicts(int keysMax, Timestamp firstTickOfTerm, Key
     /// <summary>The table shows that only the same owner has written a key, or else the history shows that nobody has.</summary>
     private bool MayBeTaken(VChannel shard, ImmutableArray<MessageBody> bodies, AppendCondition condition) =>
         condition.Scope != KeyScope.None && bodies.OfType<InsertBody>().Any(insert =>
-            owners.MayBeTaken(shard, insert, condition.Scope, condition.ReadAt)
+            owners.MayBeTaken(shard, insert, condition.Scope)
             && _allWrites.MayContain(insert.Collection, insert.Rows.PrimaryKeyColumn, condition.ReadAt));
 
     private bool MayHaveChanged(VChannel shard, ImmutableArray<MessageBody> bodies, AppendCondition condition)

@@ -5,28 +5,28 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
-using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Keys;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.StreamingNode.Keys;
 
-// After a restart or a takeover, in a fork, and after an eviction, a shard's table is loaded on first use:
+// After a restart or a takeover, and in a fork, a shard's table is loaded on first use:
 //
-//   old segments     newer segments     log above the checkpoint     new appends
-//   left in files  | as many as fit     always                       recorded by the sequencer
-//                  CompleteAbove
+//   segments              log above the checkpoint     new appends
+//   their key columns     its inserts                  recorded by the sequencer
 //
 // A check of keys waits for the load. An insert that only wants its delete trimmed does not.
 
-/// <summary>Fills the tables of <see cref="KeyOwners"/> from the key columns of segments, and from the log.</summary>
+/// <summary>Fills the tables of <see cref="KeyOwners"/> from the segments and the log, and keeps them within their memory.</summary>
 /// <param name="signal">Returns a published tick above all earlier appends.</param>
+/// <param name="scratch">Opens a local folder of this process, or returns null if there is none.</param>
 internal sealed class KeyLoader(
     KeyOwners owners, Func<CancellationToken, ValueTask<Timestamp>> signal, IObjectStore objects, ILogReader log, CatalogView catalog,
-    TimeProvider time, ILogger logger) : IAsyncDisposable
+    Func<IDisk?> scratch, TimeProvider time, ILogger logger) : IAsyncDisposable
 {
     /// <summary>A load reads the log, which costs more than the deletes of a few keys.</summary>
     private const int UntrimmedKeysMax = 1000;
@@ -41,10 +41,12 @@ internal sealed class KeyLoader(
     private readonly Dictionary<VChannel, long> _untrimmedKeys = [];
     private readonly MemoryQuota _slots = new(ConcurrentLoads);
     private readonly CancellationTokenSource _stop = new();
+    private Task _spilling = Task.CompletedTask;
 
-    /// <summary>Starts a load once the inserts of a shard have had enough keys, if all its keys fit in memory.</summary>
+    /// <summary>Starts a load once the inserts of a shard have had enough keys.</summary>
     public void Observe(VChannel shard, ImmutableArray<MessageBody> bodies)
     {
+        _ = MakeRoomAsync();
         if (bodies is not [DeleteBody { IsImplied: true } implied, ..] || owners.IsTracked(shard))
         {
             return;
@@ -61,34 +63,13 @@ internal sealed class KeyLoader(
             _untrimmedKeys.Remove(shard);
         }
 
-        var segments = catalog.Current.SegmentsOf(shard.Collection).Values;
-        if (segments.Where(s => s.Channel == shard && s.State == SegmentState.Flushed).Sum(s => s.Rows) < owners.FreeKeys / 2)
-        {
-            _ = LoadOnceAsync(shard);
-        }
+        _ = LoadOnceAsync(shard);
     }
 
     public async ValueTask<KeyCheck> CheckAsync(VChannel shard, KeyClaim claim, CancellationToken ct)
     {
         await LoadOnceAsync(shard).WaitAsync(ct);
-        var (check, completeAbove) = owners.Check(shard, claim);
-        if (!check.IsFree || completeAbove == Timestamp.Zero)
-        {
-            return check;
-        }
-
-        // The query nodes have a filter of the keys of each segment, so they answer faster than the files.
-        var needsRows = catalog.Current.FindCollection(shard.Collection) is not { IsLoaded: false }
-            || await StoredKeys.ReadAsync(objects, catalog, shard.Collection, check.At, MayBlockAsync, ct);
-        return check with { IsFree = !needsRows };
-
-        async ValueTask<bool> MayBlockAsync(StoredKeys stored)
-        {
-            var segments = stored.Segments.Where(segment => segment.Channel == shard && segment.MinTick <= completeAbove);
-            var found = (await stored.FindAsync(segments, claim.Keys, ct)).ToLookup(row => row.Row.Key, row => row.Row.Owner);
-            return Enumerable.Range(0, claim.Keys.Count)
-                .Any(row => found[RowBatch.KeyOf(claim.Keys, row)].Any(owner => claim.ConflictWith(row, owner) != KeyScope.None));
-        }
+        return owners.Check(shard, claim);
     }
 
     public async ValueTask DisposeAsync()
@@ -97,7 +78,7 @@ internal sealed class KeyLoader(
         Task[] loads;
         lock (_lock)
         {
-            loads = [.. _loads.Values];
+            loads = [.. _loads.Values, _spilling];
         }
 
         await Task.WhenAll(loads);
@@ -119,17 +100,42 @@ internal sealed class KeyLoader(
             }
 
             _failedAt.Remove(shard);
-            return _loads[shard] = TryLoadAsync(shard, _stop.Token);
+            return _loads[shard] = TryLoadAsync(shard);
         }
     }
 
-    private async Task TryLoadAsync(VChannel shard, CancellationToken ct)
+    /// <summary>Never fails. A table that cannot move to a file is evicted.</summary>
+    private Task MakeRoomAsync()
     {
+        lock (_lock)
+        {
+            if (_spilling.IsCompleted && !_stop.IsCancellationRequested && owners.FindOversized() is { } keys)
+            {
+                _spilling = EvictOnFailureAsync(keys.Shard, token => owners.SpillAsync(keys, scratch() ?? throw NoScratch(), token));
+            }
+
+            return _spilling;
+        }
+
+        static IOException NoScratch() => new("they do not fit in memory, and there is no local folder for them; set Cache:Folder");
+    }
+
+    private async Task TryLoadAsync(VChannel shard)
+    {
+        await EvictOnFailureAsync(shard, token => LoadAsync(shard, token));
+        lock (_lock)
+        {
+            _loads.Remove(shard);
+        }
+    }
+
+    private async Task EvictOnFailureAsync(VChannel shard, Func<CancellationToken, Task> work)
+    {
+        var ct = _stop.Token;
         await Task.Yield();
         try
         {
-            using var slot = await _slots.ReserveAsync(1, ct);
-            await LoadAsync(shard, ct);
+            await work(ct);
         }
         catch (Exception e)
         {
@@ -143,17 +149,11 @@ internal sealed class KeyLoader(
                 }
             }
         }
-        finally
-        {
-            lock (_lock)
-            {
-                _loads.Remove(shard);
-            }
-        }
     }
 
     private async Task LoadAsync(VChannel shard, CancellationToken ct)
     {
+        using var slot = await _slots.ReserveAsync(1, ct);
         if ((catalog.Current.FindCollection(shard.Collection) ?? (await catalog.RefreshAsync(ct)).FindCollection(shard.Collection))
             is not { } collection)
         {
@@ -162,10 +162,12 @@ internal sealed class KeyLoader(
 
         var keys = owners.Track(shard, collection.Schema);
         var until = await signal(ct);
-        var (completeAbove, hasSegments) = await StoredKeys.ReadAsync(objects, catalog, collection.Id, until, FillAsync, ct);
-        owners.EndLoad(keys, completeAbove, isEvictable: hasSegments);
+        if (await StoredKeys.ReadAsync(objects, catalog, collection.Id, until, FillAsync, ct))
+        {
+            owners.EndLoad(keys);
+        }
 
-        async ValueTask<(Timestamp, bool)> FillAsync(StoredKeys stored)
+        async ValueTask<bool> FillAsync(StoredKeys stored)
         {
             if (stored.GrowingSegments.Any(segment => segment.Channel == shard))
             {
@@ -178,18 +180,16 @@ internal sealed class KeyLoader(
                 }
             }
 
-            var segments = stored.Segments.Where(s => s.Channel == shard).OrderByDescending(s => (s.MaxTick, s.Id)).ToList();
-            var room = owners.FreeKeys;
-            var fitting = segments.TakeWhile(segment => (room -= segment.Rows) >= 0).ToList();
-            owners.Reserve(keys, fitting.Sum(segment => segment.Rows));
-            foreach (var segment in fitting)
+            var segments = stored.Segments.Where(segment => segment.Channel == shard).ToList();
+            owners.Reserve(keys, Math.Min(owners.FreeKeys, segments.Sum(segment => segment.Rows)));
+            foreach (var segment in segments.TakeWhile(_ => owners.IsTracked(shard)))
             {
                 var (segmentKeys, tenants) = await stored.ReadAsync(segment, ct);
                 owners.Load(keys, segment.Partition, segmentKeys, tenants);
+                await MakeRoomAsync();
             }
 
-            var newestLeft = segments.ElementAtOrDefault(fitting.Count);
-            return (newestLeft is null ? Timestamp.Zero : Timestamp.Later(newestLeft.MaxTick, Timestamp.Eventually), fitting.Count > 0);
+            return owners.IsTracked(shard);
         }
     }
 }

@@ -7,6 +7,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.StreamingNode.Keys;
 
@@ -21,25 +22,28 @@ namespace MiniMilvus.StreamingNode.Keys;
 // tells a proxy that no other tenant or partition has these keys, so that it need not read any row.
 
 /// <summary>
-/// The <see cref="KeyTable"/> of each shard on one log (decision 33). The tables are a cache: <see cref="KeyLoader"/> fills them, and the
-/// largest is evicted when memory runs out. Thread-safe.
+/// The <see cref="KeyTable"/> of each shard on one log (decision 33). The tables are a cache: <see cref="KeyLoader"/> fills them, and moves
+/// the largest to a file when memory runs out. Thread-safe.
 /// </summary>
 /// <param name="lastTick">The first tick of the term.</param>
 internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDisposable
 {
+    /// <summary>A smaller table is not worth a file.</summary>
+    private const int SpilledKeysMin = 4096;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<VChannel, ShardKeys> _shards = [];
     private readonly Reservation _memory = quota.Charge();
 
-    /// <summary>How many more keys fit in memory.</summary>
-    public long FreeKeys => Math.Max(0, quota.BytesMax - quota.Used) / KeyTable.BytesPerKeyMax;
+    /// <summary>How many more keys fit in memory. A third of the quota is left for the next growth of a table.</summary>
+    public long FreeKeys => Math.Max(0, (quota.BytesMax / 3 * 2) - quota.Used) / KeyTable.BytesPerKeyMax;
 
     /// <summary>Begins the table of a shard that has never had rows. Generated keys are always new, so theirs can wait.</summary>
     public void TrackEmpty(VChannel shard, CollectionSchema schema)
     {
         if (!schema.PrimaryKey.IsAutoId && !IsTracked(shard))
         {
-            EndLoad(Track(shard, schema), completeAbove: Timestamp.Zero);
+            EndLoad(Track(shard, schema));
         }
     }
 
@@ -77,7 +81,7 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
         lock (_lock)
         {
             Evict(shard);
-            var keys = new ShardKeys(shard, schema.PartitionKey?.Id) { CompleteAbove = lastTick };
+            var keys = new ShardKeys(shard, schema.PartitionKey?.Id);
             _shards[shard] = keys;
             _memory.Add(keys.Table.Bytes);
             return keys;
@@ -98,13 +102,43 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
     public void Load(ShardKeys shard, PartitionId partition, Column keys, Column? tenants) =>
         Change(shard, table => table.Add(partition, keys, tenants));
 
-    /// <param name="isEvictable">False if another load would bring the same keys again.</param>
-    public void EndLoad(ShardKeys shard, Timestamp completeAbove, bool isEvictable = true)
+    public void EndLoad(ShardKeys shard) => Change(shard, _ => shard.IsComplete = true);
+
+    /// <summary>The table that should move to a file, or null while there is memory.</summary>
+    public ShardKeys? FindOversized()
     {
         lock (_lock)
         {
-            shard.CompleteAbove = completeAbove;
-            shard.EvictableFrom = isEvictable ? 0 : 2L * shard.Table.Count;
+            return FreeKeys > 0 ? null : _shards.Values.Where(s => s.Table.Count >= SpilledKeysMin).MaxBy(s => s.Table.Count);
+        }
+    }
+
+    /// <summary>Moves the slots of a table to a file. The table answers and grows meanwhile. Calls must not overlap.</summary>
+    public async Task SpillAsync(ShardKeys shard, IDisk disk, CancellationToken ct)
+    {
+        List<KeyRun> inputs = [];
+        List<IDisposable> pins = [];
+        var isTracked = Change(shard, table =>
+        {
+            inputs = table.Freeze();
+            pins = inputs.ConvertAll(run => run.Pin());
+        });
+        if (!isTracked)
+        {
+            return;
+        }
+
+        try
+        {
+            var merged = await KeyRun.MergeAsync(inputs, disk, $"keys-{shard.Shard.PChannel.Name}", ct);
+            if (!Change(shard, table => table.Replace(inputs, merged)))
+            {
+                merged.Dispose();
+            }
+        }
+        finally
+        {
+            pins.ForEach(pin => pin.Dispose());
         }
     }
 
@@ -115,27 +149,25 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
             if (_shards.Remove(shard, out var keys))
             {
                 _memory.Add(-keys.Table.Bytes);
+                keys.Table.Dispose();
             }
         }
     }
 
-    /// <returns>The answer for the rows that were committed above <c>CompleteAbove</c>. All other rows are in files.</returns>
-    public (KeyCheck Check, Timestamp CompleteAbove) Check(VChannel shard, KeyClaim claim)
+    public KeyCheck Check(VChannel shard, KeyClaim claim)
     {
         lock (_lock)
         {
-            return _shards.TryGetValue(shard, out var keys) && !keys.IsLoading
-                ? (new KeyCheck(keys.Table.FindSuspects(claim).Count == 0, lastTick), keys.CompleteAbove)
-                : (new KeyCheck(IsFree: false, lastTick), lastTick);
+            return new KeyCheck(FindComplete(shard)?.Table.FindSuspects(claim) is [], lastTick);
         }
     }
 
-    /// <summary>False only if it is certain that no row in the scope has got one of the inserted keys since a timestamp.</summary>
-    public bool MayBeTaken(VChannel shard, InsertBody insert, KeyScope scope, Timestamp since)
+    /// <summary>False only if it is certain that no row in the scope has one of the inserted keys.</summary>
+    public bool MayBeTaken(VChannel shard, InsertBody insert, KeyScope scope)
     {
         lock (_lock)
         {
-            return !_shards.TryGetValue(shard, out var keys) || keys.CompleteAbove > since
+            return FindComplete(shard) is not { } keys
                 || keys.Table.FindSuspects(new(insert.Partition, insert.Rows.PrimaryKeyColumn, keys.TenantsOf(insert), scope)).Count > 0;
         }
     }
@@ -145,14 +177,14 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
     {
         lock (_lock)
         {
-            var keys = _shards.GetValueOrDefault(shard);
+            var keys = FindComplete(shard);
             if (bodies is [CreateCollectionBody create])
             {
                 // A repeated announcement can follow rows, and the next owner must not take it for the shard's beginning.
-                return [create with { StartsEmpty = keys is { Table.Count: 0 } && keys.CompleteAbove == Timestamp.Zero }];
+                return [create with { StartsEmpty = keys is { Table.IsEmpty: true } }];
             }
 
-            if (keys is null || keys.CompleteAbove != Timestamp.Zero)
+            if (keys is null)
             {
                 return bodies;
             }
@@ -190,7 +222,6 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
                 switch (body)
                 {
                     case InsertBody insert:
-                        MakeRoom(keys, insert.Rows.Count);
                         Load(keys, insert.Partition, insert.Rows.PrimaryKeyColumn, keys.TenantsOf(insert));
                         break;
                     case DropPartitionBody drop:
@@ -204,30 +235,31 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
         }
     }
 
-    public void Dispose() => _memory.Dispose();
-
-    /// <summary>Does nothing if the table has been evicted.</summary>
-    private void Change(ShardKeys keys, Action<KeyTable> change)
+    public void Dispose()
     {
         lock (_lock)
         {
-            if (_shards.GetValueOrDefault(keys.Shard) == keys)
-            {
-                var before = keys.Table.Bytes;
-                change(keys.Table);
-                _memory.Add(keys.Table.Bytes - before);
-            }
+            _shards.Keys.ToList().ForEach(Evict);
+            _memory.Dispose();
         }
     }
 
-    /// <summary>The growing table may itself be evicted. Unflushed keys can exceed the quota, but the backlog bounds them.</summary>
-    private void MakeRoom(ShardKeys growing, int keys)
+    private ShardKeys? FindComplete(VChannel shard) => _shards.GetValueOrDefault(shard) is { IsComplete: true } keys ? keys : null;
+
+    /// <returns>False if the table has been evicted, and so was not changed.</returns>
+    private bool Change(ShardKeys keys, Action<KeyTable> change)
     {
-        var growth = growing.Table.GrowthFor(keys);
-        while (growth > 0 && growth > quota.BytesMax - quota.Used && _shards.ContainsKey(growing.Shard)
-            && _shards.Values.Where(s => s.Table.Count >= s.EvictableFrom).MaxBy(s => s.Table.Bytes) is { } largest)
+        lock (_lock)
         {
-            Evict(largest.Shard);
+            if (_shards.GetValueOrDefault(keys.Shard) != keys)
+            {
+                return false;
+            }
+
+            var before = keys.Table.Bytes;
+            change(keys.Table);
+            _memory.Add(keys.Table.Bytes - before);
+            return true;
         }
     }
 
@@ -238,13 +270,8 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
 
         public KeyTable Table { get; } = new();
 
-        /// <summary>The table has the keys of all rows that were committed above this tick.</summary>
-        public required Timestamp CompleteAbove { get; set; }
-
-        /// <summary>With fewer keys, an eviction would not be worth the next load.</summary>
-        public long EvictableFrom { get; set; } = long.MaxValue;
-
-        public bool IsLoading => EvictableFrom == long.MaxValue;
+        /// <summary>False while the table is being loaded.</summary>
+        public bool IsComplete { get; set; }
 
         public Column? TenantsOf(InsertBody insert) => tenantField is { } field ? insert.Rows.Find(field) : null;
     }

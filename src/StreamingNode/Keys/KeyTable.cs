@@ -12,9 +12,11 @@ namespace MiniMilvus.StreamingNode.Keys;
 //
 // A Bloom filter could tell that a key is new, but not that it has no other owner. Slots are never removed, because two keys may share a
 // hash. Key 3 therefore stays a suspect for both of its owners, although one of its rows was deleted.
+//
+// When memory runs out, the slots are sorted and move to a local file, as in an LSM tree. A lookup then reads each such run too.
 
 /// <summary>The owners that the keys of one shard have had. It can list too many, but never too few. Not thread-safe.</summary>
-internal sealed class KeyTable
+internal sealed class KeyTable : IDisposable
 {
     /// <summary>The size of a key in a table that has just grown.</summary>
     public const int BytesPerKeyMax = 15;
@@ -28,17 +30,21 @@ internal sealed class KeyTable
     /// <summary>An owner's entries in the list and in the dictionary, and a short name.</summary>
     private const int OwnerBytes = 128;
 
+    /// <summary>A file is mapped whole, and a mapping has less than 2 GiB.</summary>
+    private const int RunSlotsMax = 200_000_000;
+
+    private readonly List<KeyRun> _runs = [];
     private readonly List<RowOwner> _owners = [default];
     private readonly Dictionary<RowOwner, int> _numbers = [];
     private readonly HashSet<PartitionId> _dropped = [];
     private ulong[] _slots = new ulong[1];
 
+    /// <summary>The used slots, without those of the runs.</summary>
     public int Count { get; private set; }
 
-    public long Bytes => ((long)_slots.Length * sizeof(ulong)) + ((long)_numbers.Count * OwnerBytes);
+    public bool IsEmpty => _numbers.Count == 0;
 
-    /// <summary>The bytes that <see cref="Reserve"/> would add.</summary>
-    public long GrowthFor(long keys) => (CapacityFor(keys) - _slots.Length) * sizeof(ulong);
+    public long Bytes => ((long)_slots.Length * sizeof(ulong)) + ((long)_numbers.Count * OwnerBytes) + _runs.Sum(run => run.Bytes);
 
     /// <summary>Makes room for more keys.</summary>
     public void Reserve(long keys)
@@ -76,6 +82,28 @@ internal sealed class KeyTable
         }
     }
 
+    /// <summary>Turns the slots into a run, and returns it with the runs of a similar size. Merging them keeps the runs few.</summary>
+    public List<KeyRun> Freeze()
+    {
+        Array.Sort(_slots);
+        _runs.Add(new KeyRun(_slots.AsMemory(^Count..), file: null));
+        var (first, slots) = (_runs.Count - 1, (long)Count);
+        while (first > 0 && _runs[first - 1].Count <= Math.Min(2 * slots, RunSlotsMax - slots))
+        {
+            slots += _runs[--first].Count;
+        }
+
+        (_slots, Count) = (new ulong[1], 0);
+        return _runs[first..];
+    }
+
+    public void Replace(List<KeyRun> inputs, KeyRun merged)
+    {
+        _runs.RemoveAll(inputs.Contains);
+        _runs.Add(merged);
+        inputs.ForEach(run => run.Dispose());
+    }
+
     /// <summary>A dropped part is ignored, because its keys are stored under its partition.</summary>
     public void Drop(PartitionId partition) => _dropped.Add(partition);
 
@@ -85,19 +113,16 @@ internal sealed class KeyTable
         var suspects = new List<int>();
         for (var row = 0; row < claim.Keys.Count; row++)
         {
-            var hash = HashOf(claim.Keys, row);
-            for (var at = HomeOf(hash); _slots[at] != 0; at = Next(at))
+            if (IsSuspect(claim, row))
             {
-                if ((_slots[at] & ~OwnerMask) == hash && Blocks((int)(_slots[at] & OwnerMask), claim, row))
-                {
-                    suspects.Add(row);
-                    break;
-                }
+                suspects.Add(row);
             }
         }
 
         return suspects;
     }
+
+    public void Dispose() => _runs.ForEach(run => run.Dispose());
 
     /// <summary>Never zero, which marks a free slot. Consecutive numbers are scattered.</summary>
     private static ulong HashOf(Column keys, int row)
@@ -106,6 +131,31 @@ internal sealed class KeyTable
         hash = (hash ^ (hash >> 32)) * 0xD6E8_FEB8_6659_FD93;
         hash = (hash ^ (hash >> 32)) * 0xD6E8_FEB8_6659_FD93;
         return (hash & ~OwnerMask) | (1UL << OwnerBits);
+    }
+
+    private bool IsSuspect(KeyClaim claim, int row)
+    {
+        var hash = HashOf(claim.Keys, row);
+        for (var at = HomeOf(hash); _slots[at] != 0; at = Next(at))
+        {
+            if ((_slots[at] & ~OwnerMask) == hash && Blocks((int)(_slots[at] & OwnerMask), claim, row))
+            {
+                return true;
+            }
+        }
+
+        foreach (var run in _runs)
+        {
+            for (var slots = run.From(hash); !slots.IsEmpty && (slots[0] & ~OwnerMask) == hash; slots = slots[1..])
+            {
+                if (Blocks((int)(slots[0] & OwnerMask), claim, row))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
     }
 
     private bool Blocks(int owner, KeyClaim claim, int row) => owner == UnknownOwner
@@ -118,7 +168,7 @@ internal sealed class KeyTable
 
     private int NumberOf(RowOwner owner)
     {
-        if (_owners.Count > (int)OwnerMask)
+        if (_owners.Count == (int)OwnerMask) // No slot has all bits set, which marks the end of a run in a merge.
         {
             return _numbers.GetValueOrDefault(owner, UnknownOwner);
         }

@@ -116,28 +116,28 @@ public sealed class RowOwnerTests(SubscriptionServer server) : IClassFixture<Sub
     }
 
     [Fact]
-    public async Task Keys_that_do_not_fit_in_memory_keep_their_owners()
+    public async Task Keys_that_do_not_fit_in_memory_keep_their_owners_and_need_no_query_node()
     {
-        await using var small = new SubscriptionServer();
+        var reads = new CountedReads();
+        await using var small = new SubscriptionServer { Hooks = new() { Queries = reads.Wrap } };
         await small.InitializeAsync();
-        var rows = await new KeyedCollection(small, "large") { HasTenants = true, Shards = 1 }.CreateAsync(loads: false);
-        for (var first = 0; first < 3000; first += 1000)
+        var rows = await new KeyedCollection(small, "large") { HasTenants = true, Shards = 1 }.CreateAsync();
+        for (var first = 0; first < 15_000; first += 5000)
         {
-            AssertOk(await rows.InsertAsync(string.Join(' ', Enumerable.Range(first, 1000).Select(key => $"{key}:acme:1"))));
+            AssertOk(await rows.InsertAsync(string.Join(' ', Enumerable.Range(first, 5000).Select(key => $"{key}:acme:1"))));
             await small.PostAsync("collections/flush", new { collectionName = rows.Name });
         }
 
         await small.RestartAsync();
-        var quota = small.Server.Memory.KeyOwners;
+        var (quota, before) = (small.Server.Memory.KeyOwners, reads.Count);
         quota.SetLimit(20_000);
 
-        AssertRejected(Taken, await rows.UpsertAsync("1:globex:2"));
-        AssertRejected("key 2999 belongs", await rows.UpsertAsync("2999:globex:2"));
-        AssertOk(await rows.UpsertAsync("1:acme:2 2999:acme:2 3000:globex:2"));
+        AssertOk(await rows.UpsertAsync("1:acme:2 14999:acme:2 15000:globex:2"));
+        Assert.Equal(before, reads.Count);
         Assert.InRange(quota.Used, 0, 20_000);
-        await rows.LoadAsync();
-        AssertRejected("key 2 belongs", await rows.InsertAsync("2:globex:2"));
-        Assert.Equal(3001, await rows.CountAsync());
+        AssertRejected(Taken, await rows.UpsertAsync("1:globex:2"));
+        AssertRejected("key 7000 belongs", await rows.InsertAsync("7000:globex:2"));
+        Assert.Equal(15_001, await rows.CountAsync());
     }
 
     private async Task<int> FlushedSegmentsAsync(string name) =>

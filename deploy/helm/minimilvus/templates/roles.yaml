@@ -121,7 +121,7 @@ spec:
           {{- include "minimilvus.containerSecurity" $ | nindent 10 }}
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
-            {{- if or $values.storage (eq $role "querynode") }}
+            {{- if or $values.storage (has $role (list "querynode" "streamingnode")) }}
             - { name: data, mountPath: /data }
             {{- end }}
             {{- if $.Values.internalTls.secretName }}
@@ -136,6 +136,8 @@ spec:
         {{- /* The cache's limit plus 1 GiB, because a pod that exceeds sizeLimit is evicted. */}}
         {{- $cacheBytes := pluck "Cache:DiskBytesMax" ($values.settings | default dict) ($.Values.settings | default dict) }}
         - { name: data, emptyDir: { sizeLimit: {{ append $cacheBytes 17179869184 | first | include "minimilvus.bytes" | add 1073741824 | quote }} } }
+        {{- else if and (eq $role "streamingnode") (not $values.storage) }}
+        - { name: data, emptyDir: {} }
         {{- end }}
         {{- with $.Values.internalTls.secretName }}
         - { name: internal-tls, secret: { secretName: {{ quote . }} } }
