@@ -22,8 +22,9 @@ public sealed class ProxyRole : IDisposable
         _options = dependencies.Options;
         _time = dependencies.Time;
         _logger = dependencies.Loggers.CreateLogger<ProxyRole>();
-        _imports = ProxyServices.Importing(dependencies, _metrics);
-        Service = new MilvusGrpcService(ProxyServices.Compose(dependencies, _metrics))
+        Handlers = ProxyServices.Compose(dependencies, _metrics);
+        _imports = ProxyServices.Importing(dependencies, Handlers.ImportedRows);
+        Service = new MilvusGrpcService(Handlers)
         {
             Subscriptions = dependencies.Subscriptions is { } sources ? new SubscriptionGrpcService(dependencies, sources, _metrics) : null,
         };
@@ -31,6 +32,8 @@ public sealed class ProxyRole : IDisposable
 
     /// <summary>The Milvus API; one instance serves every call.</summary>
     public MilvusGrpcService Service { get; }
+
+    internal ProxyHandlers Handlers { get; }
 
     /// <summary>The proxy works when it is called, and on imports; this ends when cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)

@@ -28,7 +28,7 @@ internal static class ProxyServices
         var planner = new SearchPlanner(options);
         var searcher = new Searcher(reader, metrics, given.Stations);
         var grouped = new GroupedSearcher(searcher, options);
-        var rowRouter = CreateRouter(given);
+        var rowRouter = new RowRouter(options, new TokenForwarder(options.RequestBytesMax, given.LogEntryBytesMax));
         var runner = new WriteRunner(streaming, catalog, coordinator, given.Room, reader.RecordWrite, options, time);
         var keyReader = new KeyReader(retriever);
         var catalogGuard = new CatalogGuard(given.Catalog, options, time);
@@ -79,11 +79,12 @@ internal static class ProxyServices
             new UserHandler(changes, given.Access, schemas),
             new RoleHandler(changes, schemas),
             new PrivilegeGroupHandler(changes, schemas),
-            new AccessBackupHandler(changes, given.Access));
+            new AccessBackupHandler(changes, given.Access),
+            new RowWriter(plans, new RowValidator(options), runner, metrics));
     }
 
     /// <summary>Null where there is no place for files.</summary>
-    public static ImportRunner? Importing(ProxyDependencies given, ProxyMetrics metrics)
+    public static ImportRunner? Importing(ProxyDependencies given, RowWriter writer)
     {
         if (given.Imports is not { } place)
         {
@@ -91,14 +92,7 @@ internal static class ProxyServices
         }
 
         var catalog = new Catalog(given.Coordinator, given.Catalog, given.Options, given.Time);
-        var router = CreateRouter(given);
-        var runner = new WriteRunner(given.Streaming, catalog, given.Coordinator, given.Room, (_, _) => { }, given.Options, given.Time);
-        var writer = new RowWriter(new RowValidator(given.Options), new KeyGenerator(given.Coordinator, given.ReadDeploymentId), router,
-            runner, metrics, given.Time);
-        return new ImportRunner(place, catalog, given.Catalog, writer, given.Streaming, given.Files, given.Options, given.Time,
-            given.Loggers.CreateLogger<ImportRunner>());
+        return new ImportRunner(
+            place, catalog, given.Catalog, writer, given.Streaming, given.Options, given.Time, given.Loggers.CreateLogger<ImportRunner>());
     }
-
-    private static RowRouter CreateRouter(ProxyDependencies given) =>
-        new(given.Options, new TokenForwarder(given.Options.RequestBytesMax, given.LogEntryBytesMax));
 }

@@ -51,6 +51,7 @@ internal sealed class Harness : IAsyncDisposable
     public LateMetaStore News { get; }
     public DdlCoordinator Coordinator { get; }
     public FakeLog Log { get; }
+    internal ProxyHandlers Handlers => _role.Handlers;
     public CatalogView Catalog { get; }
     public FakeQueryNode Node { get; }
     public AccessControl Access { get; }

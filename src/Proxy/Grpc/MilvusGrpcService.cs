@@ -51,7 +51,8 @@ internal sealed record ProxyHandlers(
     UserHandler Users,
     RoleHandler Roles,
     PrivilegeGroupHandler PrivilegeGroups,
-    AccessBackupHandler AccessBackup);
+    AccessBackupHandler AccessBackup,
+    RowWriter ImportedRows);
 
 /// <summary>
 /// The Milvus gRPC API. Each method names its database and hands on; what is common to all lies in <see cref="RpcGuard"/>. This file has

@@ -2,15 +2,14 @@ using System.Collections.Immutable;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Ddl;
-using MiniMilvus.Segments.Keys;
 using MiniMilvus.Storage.Catalog;
-using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Proxy.Import;
 
@@ -23,11 +22,14 @@ namespace MiniMilvus.Proxy.Import;
 /// <param name="keepAsync">Told which files are done for good; gives the import as it goes on.</param>
 internal sealed class ImportJob(
     ImportRecord import, CollectionRecord collection, ImportPlace place, RowWriter writer, IStreamingClient streaming, CatalogView catalog,
-    IObjectStore objects, ProxyOptions options, TimeProvider time, Action<ImmutableArray<ImportFile>> progress,
+    ProxyOptions options, TimeProvider time, Action<ImmutableArray<ImportFile>> progress,
     Func<ImmutableArray<ImportFile>, CancellationToken, ValueTask<ImportRecord>> keepAsync)
 {
     /// <summary>The file's buffer, and two chunks, each as parsed and as routed.</summary>
     private const long BufferBytes = 5 * IRowSource.ChunkBytes;
+
+    private static readonly TimeSpan s_pauseFirst = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_pauseMax = TimeSpan.FromSeconds(5);
 
     private ImportRecord _import = import;
     private readonly ImportOptions _options = ImportOptions.Of(import.Options) with { MemoryBytes = place.Pages.BytesMax };
@@ -54,7 +56,7 @@ internal sealed class ImportJob(
             }
         }
 
-        await SealAsync(ct);
+        await new Retry(time, s_pauseFirst, s_pauseMax).RunAsync("flushing imported rows", FlushAsync, ct);
     }
 
     /// <summary>First of all: a file that is missing or too large is known before anything is written.</summary>
@@ -88,11 +90,11 @@ internal sealed class ImportJob(
             await using var source = await OpenAsync(Files[at].Paths, ct);
             while (await ReadChunkAsync(source) is { } chunk)
             {
-                var writes = await writer.PrepareAsync(collection, _import.Part, chunk, rows, ct);
+                var plans = await writer.PrepareAsync(collection, _import, chunk, rows, ct);
                 await FinishWriteAsync(source);
                 Report(at, Files[at] with { Rows = rows });
                 stall = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-                writing = writer.WriteAsync(collection, writes, reason => stall.TrySetResult(reason), ct);
+                writing = writer.WriteAsync(collection, plans, RetryOf(stall), ct);
                 rows += chunk.Rows;
                 var skipped = chunk.Skipped.Except(listed).Take(ImportFields.SkippedMax - listed.Count).ToImmutableArray();
                 var unfilled = chunk.Unfilled.Except(listedFields).ToImmutableArray();
@@ -155,24 +157,19 @@ internal sealed class ImportJob(
         return await RowSources.OpenAsync(paths, files, _schema, _options, place.Pool, ct);
     }
 
-    /// <summary>Flushes the rows, so that they count where the collection is not loaded, and checks their keys in the files.</summary>
-    private async Task SealAsync(CancellationToken ct)
+    /// <param name="stall">Gets the error of a shard that has rejected the rows for several seconds.</param>
+    private Retry RetryOf(TaskCompletionSource<string> stall) => new(time, s_pauseFirst, s_pauseMax)
     {
-        var hasOwnKeys = !collection.Schema.PrimaryKey.IsAutoId || AutoIdProperties.AllowsInsert(collection);
-        if (await writer.Retry.RunAsync("checking imported keys", CheckAsync, ct) is { } conflict)
+        Failed = (_, pause, error) =>
         {
-            throw MiniMilvusException.Invalid(conflict);
-        }
+            if (pause >= s_pauseMax)
+            {
+                stall.TrySetResult(error.Message);
+            }
+        },
+    };
 
-        async ValueTask<string?> CheckAsync(CancellationToken token)
-        {
-            var flushedAt = await FlushAsync(token);
-            return !hasOwnKeys ? null : await StoredKeys.ReadAsync(objects, catalog, collection.Id, flushedAt,
-                stored => new ImportedKeys(_import, stored, place.Memory).FindConflictAsync(token), token);
-        }
-    }
-
-    /// <returns>A timestamp up to which the files have every write.</returns>
+    /// <summary>Flushes the rows, so that they count where the collection is not loaded.</summary>
     private async ValueTask<Timestamp> FlushAsync(CancellationToken ct)
     {
         var flushes = await Task.WhenAll(collection.Channels.Select(

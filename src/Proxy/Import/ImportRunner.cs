@@ -7,7 +7,6 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Storage.Catalog;
-using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Proxy.Import;
 
@@ -16,7 +15,7 @@ namespace MiniMilvus.Proxy.Import;
 /// was written of files that were not done, so a row is there once however often that happens (S12).
 /// </summary>
 internal sealed class ImportRunner(
-    ImportPlace place, Catalog catalog, CatalogView view, RowWriter writer, IStreamingClient streaming, IObjectStore objects,
+    ImportPlace place, Catalog catalog, CatalogView view, RowWriter writer, IStreamingClient streaming,
     ProxyOptions options, TimeProvider time, ILogger<ImportRunner> logger)
 {
     private static readonly TimeSpan s_pauseFirst = TimeSpan.FromMilliseconds(100);
@@ -168,7 +167,7 @@ internal sealed class ImportRunner(
             }
 
             var job = new ImportJob(
-                import, collection, place, writer, streaming, view, objects, options, time, now => files = now, KeepAsync);
+                import, collection, place, writer, streaming, view, options, time, now => files = now, KeepAsync);
             await job.RunAsync(either.Token);
             failure = null;
         }

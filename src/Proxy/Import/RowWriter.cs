@@ -5,6 +5,7 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Streaming;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Writes;
 
@@ -14,26 +15,29 @@ namespace MiniMilvus.Proxy.Import;
 /// Writes the rows of files as an insert does: checked, given keys, routed, appended. A shard that takes nothing at the moment is asked
 /// again; what others took stays.
 /// </summary>
-internal sealed class RowWriter(
-    RowValidator validator, KeyGenerator generator, RowRouter router, WriteRunner runner, ProxyMetrics metrics, TimeProvider time)
+internal sealed class RowWriter(PlanServices services, RowValidator validator, WriteRunner runner, ProxyMetrics metrics)
 {
-    private static readonly TimeSpan s_pauseFirst = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan s_pauseMax = TimeSpan.FromSeconds(5);
-
-    public Retry Retry { get; } = new(time, s_pauseFirst, s_pauseMax);
-
     /// <param name="firstRow">The number of the chunk's first row in its file, for messages.</param>
-    public async ValueTask<IReadOnlyList<ShardWrite>> PrepareAsync(
-        CollectionRecord collection, PartitionId part, RowChunk chunk, long firstRow, CancellationToken ct)
+    /// <returns>A plan for each shard.</returns>
+    public async ValueTask<IReadOnlyList<WritePlan>> PrepareAsync(
+        CollectionRecord collection, ImportRecord import, RowChunk chunk, long firstRow, CancellationToken ct)
     {
         try
         {
             var allowsKeys = AutoIdProperties.AllowsInsert(collection);
             var rows = validator.Validate(
                 collection, [.. chunk.Columns], (uint)chunk.Rows, allowsKeys ? KeyRule.Either : KeyRule.BySchema, isPartial: false, ct);
-            await generator.ReserveAsync(collection, rows.Keys, ct);
-            var keys = rows.Keys ?? await generator.NewAsync(collection, rows.Count, ct);
-            return router.Route(collection, part, new RowBatch(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]));
+            var scope = KeyScope.None;
+            if (rows.Keys is not null)
+            {
+                await services.Generator.ReserveAsync(collection, rows.Keys, ct);
+                RepeatedKeys.RequireNone("import", collection.Schema, rows.Keys);
+                scope = KeyGuard.ScopeOfInsert(collection, import.NamesNoPartition ? "" : import.Partition, mayReplace: false);
+            }
+
+            var keys = rows.Keys ?? await services.Generator.NewAsync(collection, rows.Count, ct);
+            var batch = new RowBatch(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]);
+            return [.. services.Router.Route(collection, import.Part, batch).Select(write => new Plan(services, write, scope))];
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
         {
@@ -41,35 +45,27 @@ internal sealed class RowWriter(
         }
     }
 
-    /// <param name="onStalled">Is told the error of a shard that has rejected the rows for several seconds.</param>
-    public async Task WriteAsync(
-        CollectionRecord collection, IReadOnlyList<ShardWrite> writes, Action<string> onStalled, CancellationToken ct)
+    public async Task WriteAsync(CollectionRecord collection, IReadOnlyList<WritePlan> plans, Retry retry, CancellationToken ct)
     {
-        var retry = new Retry(time, s_pauseFirst, s_pauseMax)
-        {
-            Failed = (_, pause, error) =>
-            {
-                if (pause >= s_pauseMax)
-                {
-                    onStalled(error.Message);
-                }
-            },
-        };
-        await Task.WhenAll(writes.Select(write => retry.RunAsync(
-            "appending rows of a file", token => runner.RunAsync(collection, new Plan(router, write), keyed: null, token), ct).AsTask()));
-        metrics.Inserted(writes.Sum(w => (long)w.Rows));
+        var written = await Task.WhenAll(plans.Select(plan => retry.RunAsync(
+            "appending rows of a file", token => runner.RunAsync(collection, plan, keyed: null, token), ct).AsTask()));
+        metrics.Inserted(written.Sum(progress => (long)progress.Rows));
     }
 
-    /// <summary>The rows of one shard. Their keys are checked when all files are written (<see cref="ImportedKeys"/>).</summary>
-    private sealed class Plan(RowRouter router, ShardWrite write) : WritePlan
+    /// <summary>The rows of one shard. They become visible only with the whole job, so they can replace no row (S17).</summary>
+    private sealed class Plan(PlanServices services, ShardWrite write, KeyScope scope) : WritePlan
     {
-        public override ValueTask<ImmutableArray<ShardWrite>> PlanAsync(
+        public override async ValueTask<ImmutableArray<ShardWrite>> PlanAsync(
             CollectionRecord collection, ImmutableArray<VChannel> shards, CancellationToken ct)
         {
             var inserts = write.Messages.Cast<InsertBody>().ToList();
-            return new(inserts[0].SchemaVersion == collection.Schema.Version
-                ? [write]
-                : router.Route(collection, inserts[0].Partition, Columns.Concat([.. inserts.Select(insert => insert.Rows)])));
+            var part = inserts[0].Partition;
+            var keys = Columns.Concat([.. inserts.Select(insert => insert.Rows.PrimaryKeyColumn)]);
+            var conditions = await services.Guard.RequireFreeAsync(collection, shards, new KeyClaim(part, keys, Tenants: null, scope), ct);
+            var current = inserts[0].SchemaVersion == collection.Schema.Version
+                ? write
+                : services.Router.Route(collection, part, Columns.Concat([.. inserts.Select(insert => insert.Rows)])).Single();
+            return [current with { Condition = conditions.GetValueOrDefault(write.Channel) }];
         }
     }
 }

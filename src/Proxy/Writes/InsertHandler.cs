@@ -123,7 +123,7 @@ internal sealed class InsertHandler(
         if (rows.Keys is not null)
         {
             await services.Generator.ReserveAsync(collection, rows.Keys, ct);
-            RepeatedKeys.RequireNone(collection.Schema, rows.Keys);
+            RepeatedKeys.RequireNone("upsert", collection.Schema, rows.Keys);
         }
 
         var result = isPartial

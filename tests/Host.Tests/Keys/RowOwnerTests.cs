@@ -24,7 +24,7 @@ public sealed class RowOwnerTests(SubscriptionServer server) : IClassFixture<Sub
             Assert.DoesNotContain("acme", rejection.GetRawText(), StringComparison.Ordinal);
         }
 
-        Assert.Contains("may be another tenant's", await rows.ImportAsync("", Foreign), StringComparison.Ordinal);
+        Assert.Contains("an import job replaces no rows", await rows.ImportAsync("", Foreign), StringComparison.Ordinal);
         Assert.Equal("1:acme:1", await rows.RowsAsync());
         await rows.SetAsync("minimilvus.partitionkey.mutable", "true");
         AssertRejected(Taken, await rows.InsertAsync(Foreign));

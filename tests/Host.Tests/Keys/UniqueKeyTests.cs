@@ -37,7 +37,7 @@ public sealed class UniqueKeyTests(SubscriptionServer server) : IClassFixture<Su
         await server.ForkAsync(source.Name, "fork");
         var fork = new KeyedCollection(server, "fork");
         AssertOk(await fork.InsertAsync("1:a:2"));
-        Assert.Contains("primary key 2 ('id') already has a row", await fork.ImportAsync("", "2:a:3"));
+        Assert.Contains("key 2 already has a row", await fork.ImportAsync("", "2:a:3"));
         Assert.Equal(("1:a:1 2:a:1", "1:a:2 2:a:1"), (await source.RowsAsync(), await fork.RowsAsync()));
     }
 
@@ -152,8 +152,9 @@ public sealed class UniqueKeyTests(SubscriptionServer server) : IClassFixture<Su
     {
         var rows = await new KeyedCollection(server, $"imported_{keyType}") { KeyType = keyType }.CreateAsync(loads: false);
         AssertOk(await rows.InsertAsync("1:a:1 2:a:1"));
-        Assert.Contains("primary key 2 ('id') already has a row in partition '_default'", await rows.ImportAsync("", "3:a:2 2:a:2"));
-        Assert.Contains("once in the files, found 4 twice", await rows.ImportAsync("", "3:a:2 4:a:2", "5:a:2 4:a:2"));
+        Assert.Matches("key 2 already has a row.*`minimilvus import`", await rows.ImportAsync("", "3:a:2 2:a:2"));
+        Assert.Contains("found 6 twice", await rows.ImportAsync("", "6:a:2 3:a:2 6:a:2"));
+        Assert.Contains("key 4 already has a row", await rows.ImportAsync("", "3:a:2 4:a:2", "5:a:2 4:a:2"));
         AssertOk(await rows.DeleteAsync(keyType == "Int64" ? "id == 2" : "id == '2'"));
         Assert.Null(await rows.ImportAsync("", "3:a:3 2:a:3"));
         Assert.Contains("already has a row", await rows.ImportAsync("", "3:a:3 2:a:3"));

@@ -7,7 +7,6 @@ using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Import;
 using MiniMilvus.Proxy.Writes;
 using MiniMilvus.Storage.Imports;
-using MiniMilvus.Storage.Objects;
 using ParquetSharp;
 using static MiniMilvus.Proxy.Tests.Wire;
 
@@ -88,18 +87,11 @@ public sealed class ImportJobTests : IImportFiles, IAsyncDisposable
         {
             Part = collection.Partitions[0].Id,
         };
-        using var metrics = new ProxyMetrics();
-        var writer = new RowWriter(
-            new RowValidator(options),
-            new KeyGenerator(_world.Coordinator, _ => new("test")),
-            new RowRouter(options, new TokenForwarder(options.RequestBytesMax, options.MessageBytesMax)),
-            new WriteRunner(_world.Log, catalog, _world.Coordinator, MessageRoom.Unbounded, (_, _) => { }, options, _world.Time),
-            metrics,
-            new ManualTime { HasRealTimers = true, Skips = _ => true });
+        var time = new ManualTime { HasRealTimers = true, Skips = _ => true };
         var place = new ImportPlace(this, new ImportReader("id:Int64"), IsAlone: true) { Pages = _pages };
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         var job = new ImportJob(
-            import, collection, place, writer, _world.Log, _world.Catalog, new MemoryObjectStore(), options, _world.Time,
+            import, collection, place, _world.Handlers.ImportedRows, _world.Log, _world.Catalog, options, time,
             files => OnProgress(files[0]), keepAsync: (_, _) => new(import));
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => job.RunAsync(stop.Token));

@@ -103,6 +103,8 @@ internal sealed class KeyGuard(
                 + $"{TenantIsolation.MovesProperty}, and upsert the row",
             KeyScope.OtherPartitions =>
                 $"key {key} has a row in another partition; name that partition to update it, or choose another key",
+            _ when claim.Partition.IsPart => $"key {key} already has a row, in the collection or in the files of this or another running "
+                + "import; an import job replaces no rows, so delete them first, or use the command `minimilvus import`",
             _ => $"insert: key {key} already has a row, and replacing it needs the privilege Upsert or Delete on collection "
                 + $"'{collection.Name}'; choose another key, or ask for one of these privileges",
         });
@@ -125,7 +127,7 @@ internal sealed class KeyGuard(
             return new ShardCheck(shard, check.At, []);
         }
 
-        return collection.IsLoaded && !collection.Partitions.Any(p => p.Id == claim.Partition && p.IsReleased)
+        return collection.IsLoaded && !collection.Partitions.Any(p => p.Id == claim.Partition.Whole && p.IsReleased)
             ? await ReadLoadedAsync(collection, shard, claim, ct)
             : await ReadStoredAsync(collection, shard, claim.Keys, ct);
     }
@@ -135,7 +137,7 @@ internal sealed class KeyGuard(
         // The timestamp comes first, so that the catalog knows every import that had written rows by then.
         var at = await timestamps.ResolveAsync(ConsistencyRequest.ForWrite, collection, ct);
         var latest = Catalog.Require(await view.RefreshAsync(ct), collection.Database, collection.Id);
-        var partition = claim.Scope.HasFlag(KeyScope.OtherPartitions) ? PartitionId.All : claim.Partition;
+        var partition = claim.Scope.HasFlag(KeyScope.OtherPartitions) ? PartitionId.All : claim.Partition.Whole;
         var rows = await timestamps.ReadAsync(ConsistencyRequest.ForWrite, latest, at,
             snapshot => keyReader.ReadAsync(latest, partition, KeyColumns.KeysOf(claim.Keys), filter: null, snapshot, ct), ct);
         return new ShardCheck(shard, at, rows);

@@ -7,12 +7,12 @@ namespace MiniMilvus.Proxy.Writes;
 /// <summary>Handles a request that has a key more than once (S17).</summary>
 internal static class RepeatedKeys
 {
-    /// <summary>An upsert names each row once.</summary>
-    public static void RequireNone(CollectionSchema schema, Column keys)
+    /// <summary>An upsert or an import names each row once.</summary>
+    public static void RequireNone(string request, CollectionSchema schema, Column keys)
     {
         if (FindRepeats(keys) is [var (_, row), ..])
         {
-            throw Rejection("upsert", schema, keys, row, "");
+            throw Rejection(request, schema, keys, row, "");
         }
     }
 
