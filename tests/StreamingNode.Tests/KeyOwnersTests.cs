@@ -2,9 +2,9 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Storage.Disk;
 using MiniMilvus.StreamingNode.Append;
 using MiniMilvus.StreamingNode.Keys;
-using MiniMilvus.Testing;
 using static MiniMilvus.StreamingNode.Tests.OwnerWorld;
 
 namespace MiniMilvus.StreamingNode.Tests;

@@ -18,7 +18,7 @@ public sealed class ImportRunnerTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => view.RunAsync(new CancellationToken(canceled: true)));
 
         // Without an import, it uses none of the other collaborators.
-        var runner = new ImportRunner(null!, null!, view, null!, null!, null!, new(), time, NullLogger<ImportRunner>.Instance);
+        var runner = new ImportRunner(null!, null!, view, null!, null!, new(), time, NullLogger<ImportRunner>.Instance);
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
 
         await Assert.ThrowsAsync<MiniMilvusException>(() => runner.RunAsync(deadline.Token));

@@ -67,14 +67,9 @@ internal sealed class FilterMatcher(
     private static MiniMilvusException TooMany(string limit) => MiniMilvusException.Invalid(
         ErrorReason.MessageTooLarge, $"delete: the expression matches more than {limit}; delete them in batches");
 
-    private static MiniMilvusException CannotSeparate(CollectionRecord collection, KeyedRow row)
-    {
-        var parts = collection.Partitions.Where(p => p.Id.Whole == row.Owner.Partition).ToList();
-        var remedy = parts.Exists(p => p.State == DdlState.Importing) ? "wait for the running import, or " : "";
-        return MiniMilvusException.Invalid(
-            $"key {row.Key} has several rows in partition '{parts[0].Name}', and the filter selects only some of them; "
-            + $"{remedy}upsert the row that should remain or delete the key, and repeat the request");
-    }
+    private static MiniMilvusException CannotSeparate(CollectionRecord collection, KeyedRow row) => MiniMilvusException.Invalid(
+        $"key {row.Key} has several rows in partition '{collection.Partitions.First(p => p.Id.Whole == row.Owner.Partition).Name}', and "
+        + "the filter selects only some of them; upsert the row that should remain or delete the key, and repeat the request");
 
     private async ValueTask<Matches> MatchAsync(CollectionRecord known, Selection selection, ReadSnapshot snapshot, CancellationToken ct)
     {
