@@ -29,6 +29,12 @@ internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverl
     /// <summary>Locating a point in a ring of this many vertices costs about one comparison of edges.</summary>
     private const int VerticesPerComparison = 32;
 
+    /// <summary>What NetTopologySuite holds for an intersection while it evaluates a relation.</summary>
+    private const int IntersectionBytes = 512;
+
+    /// <summary>One call may use a third of the heap (Q21).</summary>
+    private static readonly long s_bytesMax = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 3;
+
     private readonly RobustLineIntersector _intersector = new();
     private readonly Dictionary<(double X, double Y), int> _intersectionsAtPoint = [];
     private long _comparisons;
@@ -43,6 +49,11 @@ internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverl
     public void Check(List<MonotoneChain> chains)
     {
         foreach (var (a, b) in NearbyPairs(chains, chain => chain.Envelope)) a.ComputeOverlaps(b, this);
+        if ((long)_intersections * IntersectionBytes > s_bytesMax)
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge, "spatial filter too large for the server's memory: one row has "
+                + $"{_intersections} pairs of edges that intersect; simplify the shapes, or give the server more memory");
+        }
     }
 
     /// <summary>Evaluates <see cref="Geometry.IsValid"/>, but throws if that would exceed a complexity limit.</summary>

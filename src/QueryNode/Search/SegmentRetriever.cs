@@ -128,7 +128,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
             {
                 if (found.Count == found.Capacity)
                 {
-                    _memory.GrowTo((long)FoundRowBytes * found.Count);
+                    _memory.GrowTo(2L * FoundRowBytes * found.Count); // The list is about to double.
                 }
 
                 var row = FoundRow.Of(cursor.Visible.Segment, cursor.Row);
