@@ -45,8 +45,7 @@ internal sealed record ProxyWiring(ProxyRole Role, LogReadiness? LogReadiness)
             Imports = new ImportPlace(
                 process.Hooks.Imports(await OpenImportsAsync(node, ct)), process.CreatePool("import", 1), process.Plan.IsStandalone)
             {
-                Memory = process.Memory,
-                Pages = process.Memory.NewQuota(Math.Min(process.Memory.BytesMax / 4, process.Memory.Messages.CallBytesMax / 4 * 3)),
+                Memory = process.Memory.NewQuota(Math.Min(process.Memory.BytesMax / 4, process.Memory.Messages.CallBytesMax / 4 * 3)),
             },
             Log = log,
             Room = process.Memory.Messages,

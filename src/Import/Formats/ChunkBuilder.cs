@@ -73,7 +73,7 @@ internal sealed class ChunkBuilder(ImportFields fields)
         }
 
         _dynamic.Data.Add(_keys.EndRow());
-        _bytes += Math.Max(bytes, fields.VectorBytes) + _dynamic.Data[^1].Length;
+        _bytes += Math.Max(bytes, fields.VectorBytes) + fields.DefaultBytes + _dynamic.Data[^1].Length;
         Count++;
     }
 

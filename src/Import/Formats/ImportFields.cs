@@ -53,6 +53,7 @@ internal sealed partial class ImportFields
             .ToLookup(f => f.Item.Name, f => f.Index, StringComparer.OrdinalIgnoreCase);
         Unfilled = [.. _fields.Where(f => IsExpected(f) && !f.IsPrimaryKey).Select(f => f.Name)];
         VectorBytes = _fields.Sum(f => VectorText.BitsOf(f.DataType) is { } bits ? (long)VectorText.DimOf(f) * bits / 8 : 0);
+        DefaultBytes = _fields.Sum(f => (long)(f.DefaultValue?.CalculateSize() ?? 0));
         Folders = FolderColumn.Of(paths, this, options.NullKey);
     }
 
@@ -65,6 +66,9 @@ internal sealed partial class ImportFields
 
     /// <summary>The size of a row's dense vectors on the server, where a null takes as much as a vector.</summary>
     public long VectorBytes { get; }
+
+    /// <summary>What the server adds to a row that leaves out every field with a default value.</summary>
+    public long DefaultBytes { get; }
 
     /// <summary>The first of the columns whose values are not stored.</summary>
     public ImmutableArray<string> Skipped { get; private set; } = [];

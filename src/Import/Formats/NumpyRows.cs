@@ -54,7 +54,8 @@ internal sealed class NumpyRows : IRowSource
 
     public async ValueTask<RowChunk?> ReadAsync(CancellationToken ct)
     {
-        var count = (int)Math.Min(_rowsLeft, Math.Clamp(IRowSource.ChunkBytes / _rowBytes, 1, IRowSource.ChunkRows));
+        var storedBytes = Math.Max(_rowBytes, _fields.VectorBytes) + _fields.DefaultBytes;
+        var count = (int)Math.Min(_rowsLeft, Math.Clamp(IRowSource.ChunkBytes / storedBytes, 1, IRowSource.ChunkRows));
         var blocks = _columns.ConvertAll(c => new byte[count * c.Header.RowBytes]);
         foreach (var (column, block) in _columns.Zip(blocks))
         {

@@ -9,6 +9,7 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Ddl;
+using MiniMilvus.Proxy.Writes;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Import;
@@ -25,14 +26,14 @@ internal sealed class ImportJob(
     ProxyOptions options, TimeProvider time, Action<ImmutableArray<ImportFile>> progress,
     Func<ImmutableArray<ImportFile>, CancellationToken, ValueTask<ImportRecord>> keepAsync)
 {
-    /// <summary>The file's buffer, and two chunks, each as parsed and as routed.</summary>
-    private const long BufferBytes = 5 * IRowSource.ChunkBytes;
+    /// <summary>Reserved before the first chunk shows its true size: the file's buffer, and two chunks, each parsed and routed.</summary>
+    private const long FirstChunkBytes = 5 * IRowSource.ChunkBytes;
 
     private static readonly TimeSpan s_pauseFirst = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_pauseMax = TimeSpan.FromSeconds(5);
 
     private ImportRecord _import = import;
-    private readonly ImportOptions _options = ImportOptions.Of(import.Options) with { MemoryBytes = place.Pages.BytesMax };
+    private readonly ImportOptions _options = ImportOptions.Of(import.Options) with { MemoryBytes = place.Memory.BytesMax };
     private readonly Contracts.Wire.Schema.CollectionSchema _schema = SchemaOf(collection);
 
     public ImmutableArray<ImportFile> Files { get; private set; } = import.Files;
@@ -81,8 +82,8 @@ internal sealed class ImportJob(
     {
         var (rows, writing) = (0L, Task.CompletedTask);
         var stall = new TaskCompletionSource<string>();
-        using var buffers = place.Memory.Charge(BufferBytes);
-        using var pages = place.Pages.Charge();
+        var chunkBytes = FirstChunkBytes;
+        using var reserved = place.Memory.Charge();
         try
         {
             var listed = ImportHandler.SkippedColumnsOf(Files.Take(at));
@@ -121,14 +122,30 @@ internal sealed class ImportJob(
 
         async ValueTask<RowChunk?> ReadChunkAsync(IRowSource source)
         {
-            if (pages.Bytes < source.PageBytes)
+            await ReserveAsync(source);
+            var chunk = await RowSources.ReadAsync(source, rows, ct);
+            if (chunk is not null)
             {
-                Report(at, Files[at] with { WaitsFor = "memory that the pages of other imports use" });
-                pages.Absorb(await place.Pages.ReserveAsync(source.PageBytes, ct));
-                Report(at, Files[at] with { WaitsFor = null });
+                chunkBytes = Math.Max(chunkBytes, RowMemory.Of(collection.Schema, chunk.Columns, (uint)chunk.Rows));
+                await ReserveAsync(source);
             }
 
-            return await RowSources.ReadAsync(source, rows, ct);
+            return chunk;
+        }
+
+        // A job that waits holds no reservation, so jobs cannot block each other for good.
+        async Task ReserveAsync(IRowSource source)
+        {
+            var missing = source.PageBytes + chunkBytes - reserved.Bytes;
+            if (missing > 0 && !reserved.TryAdd(missing))
+            {
+                await FinishWriteAsync(source);
+                await source.ReleasePagesAsync();
+                reserved.Resize(0);
+                Report(at, Files[at] with { WaitsFor = "memory that other imports use" });
+                reserved.Absorb(await place.Memory.ReserveAsync(source.PageBytes + chunkBytes, ct));
+                Report(at, Files[at] with { WaitsFor = null });
+            }
         }
 
         // The pages may be the very memory that the write waits for.
@@ -137,7 +154,7 @@ internal sealed class ImportJob(
             if (await Task.WhenAny(writing, stall.Task) != writing)
             {
                 await source.ReleasePagesAsync();
-                pages.Resize(0);
+                reserved.Resize(Math.Min(reserved.Bytes, chunkBytes));
                 Report(at, Files[at] with { WaitsFor = $"writes to be accepted: {await stall.Task}" });
             }
 

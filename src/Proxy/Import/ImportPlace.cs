@@ -10,9 +10,6 @@ namespace MiniMilvus.Proxy.Import;
 /// <param name="IsAlone">No other proxy runs: what is under way when it starts is its own from before, and is taken up at once.</param>
 public sealed record ImportPlace(IImportFiles Files, IComputePool Pool, bool IsAlone)
 {
-    /// <summary>Counts the buffers of running imports.</summary>
-    public MemoryBudget Memory { get; init; } = MemoryBudget.Unbounded;
-
-    /// <summary>For the Parquet pages of all running imports. Its size also limits that of a row.</summary>
-    public MemoryQuota Pages { get; init; } = new(long.MaxValue);
+    /// <summary>For the rows and Parquet pages of all running imports. Its size also limits that of a row.</summary>
+    public MemoryQuota Memory { get; init; } = new(long.MaxValue);
 }

@@ -40,7 +40,7 @@ public sealed class LimitRequests : IAsyncLifetime
         var options = new GrpcChannelOptions { HttpHandler = Http2Handler.Create(), DisposeHttpClient = true };
         options.MaxReceiveMessageSize = null;
         _channel = GrpcChannel.ForAddress($"http://{Server.Process.GrpcAddress}", options);
-        await CreateAsync(Neighbor);
+        AssertOk(await CreateAsync(Neighbor));
         await FillAsync(Texts, rows: 2_300, batch: 100, new string('x', 20_000));
         await FillAsync(Numbers, rows: 250_000, batch: 50_000, text: null);
         await FillAsync(Searched, rows: 16_384, batch: 16_384, text: null);
@@ -130,6 +130,41 @@ public sealed class LimitRequests : IAsyncLifetime
 
     public Task<Status> AnalyzeAsync(params string[] text) => PostAsync("common/run_analyzer", new { text });
 
+    public Task<Status> MatchAsync(string function, string text)
+    {
+        var analyzed = new { max_length = 100, enable_analyzer = true, enable_match = true };
+        return FilterAsync(new { fieldName = "g", dataType = "VarChar", elementTypeParams = analyzed }, "1 2", $"{function}(g, '{text}')");
+    }
+
+    public Task<Status> RelateAsync(string shape) =>
+        FilterAsync(new { fieldName = "g", dataType = "Geometry" }, "LINESTRING (-2 -2, 999 -2, 999 99)", $"st_touches(g, '{shape}')");
+
+    public Task<Status> DeleteAsync(int rows) =>
+        WithRowsAsync(rows, async () => (await Client.DeleteAsync(new() { CollectionName = Written, Expr = "id >= 0" })).Status);
+
+    public Task<Status> QueryManyAsync(int rows) => WithRowsAsync(rows, () => QueryAsync(Written, "id >= 0", "id"));
+
+    public Task<Status> InsertFieldsAsync(int fields) =>
+        InsertRowAsync("VarChar", new { max_length = 65_535 }, new string('x', 65_535), fields - 2);
+
+    public Task<Status> InsertVectorsAsync(int fields, int dim) => InsertRowAsync("FloatVector", new { dim }, new float[dim], fields - 1);
+
+    public Task<Status> InsertValueAsync(string type, object value) => type switch
+    {
+        "VarChar" => InsertRowAsync(type, new { max_length = 65_535 }, value, fields: 1),
+        "Array" => InsertRowAsync(type, new { max_capacity = 4096 }, value, fields: 1),
+        _ => InsertRowAsync(type, new { }, value, fields: 1),
+    };
+
+    /// <summary>The file is tiny, but its rows are not.</summary>
+    public async Task<Status> ImportDefaultsAsync(int bytes)
+    {
+        var limits = new { max_length = 65_535 };
+        var field = new { fieldName = "t", dataType = "VarChar", elementTypeParams = limits, defaultValue = new string('x', bytes) };
+        await File.WriteAllLinesAsync(PathOf("short.csv"), ["id,v", .. Enumerable.Range(0, 4000).Select(id => $"{id},\"[1,2]\"")]);
+        return await WithCollectionAsync(() => ImportAsync("short.csv"), field);
+    }
+
     /// <summary>Most of the row is skipped, because a stored row has at most <c>Proxy:MessageBytesMax</c>.</summary>
     public async Task<Status> ImportRowAsync(string format, int bytes)
     {
@@ -191,7 +226,7 @@ public sealed class LimitRequests : IAsyncLifetime
 
     private string PathOf(string file) => Path.Combine(Server.Folder.Data, "import", file);
 
-    private Task<JsonNode> CreateAsync(string collectionName, params object[] more)
+    private Task<Status> CreateAsync(string collectionName, params object[] more)
     {
         object[] fields =
         [
@@ -199,13 +234,47 @@ public sealed class LimitRequests : IAsyncLifetime
             new { fieldName = "v", dataType = "FloatVector", elementTypeParams = new { dim = 2 } },
             .. more,
         ];
-        object[] indexParams = [new { fieldName = "v", indexName = "v", metricType = "L2", indexType = "FLAT" }];
-        return Server.PostAsync("collections/create", new { collectionName, schema = new { fields }, indexParams });
+        var indexParams = fields.Select(field => JsonSerializer.SerializeToNode(field)!)
+            .Where(field => (string?)field["dataType"] == "FloatVector").Select(field => (string?)field["fieldName"])
+            .Select(fieldName => new { fieldName, indexName = fieldName, metricType = "L2", indexType = "FLAT" });
+        return PostAsync("collections/create", new { collectionName, schema = new { fields }, indexParams });
     }
+
+    private Task<Status> InsertRowAsync(string dataType, object elementTypeParams, object value, int fields)
+    {
+        var names = Enumerable.Range(0, fields).Select(field => $"f{field}").ToList();
+        var row = new Dictionary<string, object>(names.ToDictionary(name => name, _ => value)) { ["id"] = 1, ["v"] = new float[2] };
+        var elementDataType = dataType == "Array" ? "Int64" : null;
+        return WithCollectionAsync(() => PostAsync("entities/insert", new { collectionName = Written, data = new[] { row } }),
+            [.. names.Select(fieldName => new { fieldName, dataType, elementDataType, elementTypeParams })]);
+    }
+
+    private Task<Status> FilterAsync(object field, string g, string filter) => WithCollectionAsync(async () =>
+    {
+        object[] data = [new { id = 1, v = new float[2], g }];
+        AssertOk(await PostAsync("entities/insert", new { collectionName = Written, data }));
+        return await QueryAsync(Written, filter, "count(*)");
+    }, field);
+
+    private Task<Status> WithRowsAsync(int rows, Func<Task<Status>> send) => WithCollectionAsync(async () =>
+    {
+        const int Batch = 50_000;
+        for (var first = 0; first < rows; first += Batch)
+        {
+            var request = RowsOf(Written, first, Math.Min(Batch, rows - first));
+            await BackgroundProcess.WaitAsync([], async () =>
+            {
+                var status = (await Client.InsertAsync(request)).Status;
+                return (status.Code, $"expected the backpressure to end, found {status}");
+            });
+        }
+
+        return await send();
+    });
 
     private async Task FillAsync(string collectionName, int rows, int batch, string? text)
     {
-        await CreateAsync(collectionName, text is null ? [] : [s_text]);
+        AssertOk(await CreateAsync(collectionName, text is null ? [] : [s_text]));
         for (var first = 0; first < rows; first += batch)
         {
             var request = RowsOf(collectionName, first, batch, text is null ? [] : [TextColumn(batch, text)]);
@@ -221,7 +290,11 @@ public sealed class LimitRequests : IAsyncLifetime
     /// <summary>The read makes sure that the query node has taken in the rows too.</summary>
     private async Task<Status> WithCollectionAsync(Func<Task<Status>> write, params object[] fields)
     {
-        await CreateAsync(Written, fields);
+        if (await CreateAsync(Written, fields) is { Code: not 0 } rejected)
+        {
+            return rejected;
+        }
+
         try
         {
             var status = await write();

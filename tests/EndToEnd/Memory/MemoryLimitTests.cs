@@ -30,6 +30,7 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
         ["hits of a search"] = new((r, n) => r.SearchAsync(queries: n, limit: 16_384), 24, 27),
         ["hits of a range search"] = new((r, n) => r.SearchAsync(queries: n, limit: 16_384, isRange: true), 24, 1_000),
         ["hits of a hybrid search"] = new((r, n) => r.HybridSearchAsync(searches: n, limit: 16_384), 23, 37),
+        ["vertices of a star"] = new((r, n) => r.RelateAsync(Star(n)), 600, 630),
 
         // Fixed limits. Where the memory is less, it rejects both requests.
         ["characters of a filter"] = new((r, n) => r.CountAsync("id==1".PadRight(n)), 1 << 24, (1 << 24) + 1) { BelowGets = TooLarge },
@@ -41,11 +42,27 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
         ["characters of a text"] = new((r, n) => r.AnalyzeAsync(Repeat("a ", n / 2)), 1 << 20, (1 << 20) + 2) { AboveGets = Invalid },
         ["tokens, in 1,024s"] = new((r, n) => r.AnalyzeAsync([.. Enumerable.Repeat(Repeat("a ", 1024), n)]), 600, 1_025),
         ["bytes of a row"] = new((r, n) => r.InsertWideRowAsync(n), (4 * MiB) - 65_536, (4 * MiB) + 65_536),
+        ["text of phrase_match"] = new((r, n) => r.MatchAsync("phrase_match", Words(n)), 1 << 16, (1 << 16) + 1) { AboveGets = Invalid },
+        ["text of text_match"] = new((r, n) => r.MatchAsync("text_match", Words(n)), 1 << 20, (1 << 20) + 1) { AboveGets = Invalid },
+        ["word of text_match"] = new((r, n) => r.MatchAsync("text_match", new('a', n)), 1 << 16, (1 << 16) + 1) { AboveGets = Invalid },
+        ["crossings"] = new((r, n) => r.RelateAsync(Star(n)), 1_030, 1_050) { BelowGets = TooLarge, AboveGets = Invalid },
+        ["triangles at a point"] = new((r, n) => r.RelateAsync(Fan(n)), 150, 170) { AboveGets = Invalid },
+        ["rows of a delete"] = new((r, n) => r.DeleteAsync(n), 1_000_000, 1_000_001),
+        ["rows of a query"] = new((r, n) => r.QueryManyAsync(n), 1_000_000, 1_000_001) { BelowGets = TooLarge },
+
+        // The schema. A collection that is accepted gets a row of the largest size.
+        ["fields"] = new((r, n) => r.InsertFieldsAsync(n), 64, 65) { AboveGets = Invalid },
+        ["vector fields"] = new((r, n) => r.InsertVectorsAsync(fields: n, dim: 32_768), 10, 11) { AboveGets = Invalid },
+        ["dimensions"] = new((r, n) => r.InsertVectorsAsync(fields: 2, dim: n), 32_768, 32_769) { AboveGets = Invalid },
+        ["bytes of a text"] = new((r, n) => r.InsertValueAsync("VarChar", new string('x', n)), 65_535, 65_536) { AboveGets = Invalid },
+        ["bytes of JSON"] = new((r, n) => r.InsertValueAsync("JSON", new int[n / 2]), 65_534, 65_538) { AboveGets = Invalid },
+        ["elements of an array"] = new((r, n) => r.InsertValueAsync("Array", new int[n]), 4_096, 4_097) { AboveGets = Invalid },
 
         // Jobs.
         ["bytes of a CSV row"] = new((r, n) => r.ImportRowAsync("csv", n), 3 * MiB, 5 * MiB) { AboveGets = LimitRequests.JobFailed },
         ["bytes of a JSON row"] = new((r, n) => r.ImportRowAsync("json", n), 3 * MiB, 9 * MiB) { AboveGets = LimitRequests.JobFailed },
         ["bytes of a Parquet page"] = new((r, n) => r.ImportPageAsync(n), 60 * MiB, 65 * MiB) { AboveGets = LimitRequests.JobFailed },
+        ["bytes of a default value"] = new((r, n) => r.ImportDefaultsAsync(n), 30_000, 65_536) { AboveGets = Invalid },
     };
 
     public static TheoryData<string> Names => [.. s_limits.Keys];
@@ -83,6 +100,18 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
 
         return answer;
     }
+
+    private static string Words(int characters) => string.Join(' ', Enumerable.Range(0, characters / 3))[..characters];
+
+    /// <summary>A line that crosses itself about 0.46 times the square of its vertices.</summary>
+    private static string Star(int vertices)
+    {
+        var points = Enumerable.Range(0, vertices).Select(i => FormattableString.Invariant($"{Math.Cos(2.9 * i)} {Math.Sin(2.9 * i)}"));
+        return $"LINESTRING ({string.Join(", ", points)})";
+    }
+
+    private static string Fan(int triangles) =>
+        $"MULTIPOLYGON ({string.Join(", ", Enumerable.Range(0, triangles).Select(i => $"((0 0, {2 * i} 9, {(2 * i) + 1} 9, 0 0))"))})";
 
     private static string Repeat(string text, int count, string separator = "") => string.Join(separator, Enumerable.Repeat(text, count));
 

@@ -18,32 +18,31 @@ public sealed class ImportJobTests : IImportFiles, IAsyncDisposable
     private const int Rows = 40_000;
 
     private readonly Harness _world = new();
-    private readonly MemoryQuota _pages = new(64 << 20);
+    private readonly MemoryQuota _memory = new(64 << 20);
 
     public string Place => "the test's files";
 
     [Fact]
-    public async Task Job_whose_writes_are_rejected_frees_its_pages_says_why_and_then_writes_each_row_once()
+    public async Task Job_whose_writes_are_rejected_frees_its_memory_says_why_and_then_writes_each_row_once()
     {
         _world.Log.InsertFate = (_, _) => MiniMilvusException.Unavailable(ErrorReason.RateLimited, "memory is full");
-        var waits = new List<(string Reason, long PageBytes)>();
+        var waits = new List<(string Reason, long Bytes)>();
         await RunAsync(reason =>
         {
             if (reason.Contains("memory is full", StringComparison.Ordinal))
             {
-                waits.Add((reason, _pages.Used));
+                waits.Add((reason, _memory.Used));
                 _world.Log.InsertFate = (_, _) => null;
             }
         });
 
-        Assert.Equal(0, Assert.Single(waits).PageBytes);
-        Assert.NotEqual(0, _pages.Peak);
+        Assert.InRange(Assert.Single(waits).Bytes, 1, _memory.Peak - 1);
     }
 
     [Fact]
-    public async Task Job_waits_for_the_pages_of_other_imports_and_says_so()
+    public async Task Job_waits_for_the_memory_of_other_imports_and_says_so()
     {
-        var others = _pages.Charge(_pages.BytesMax);
+        var others = _memory.Charge(_memory.BytesMax);
         var waits = new List<string>();
         await RunAsync(reason =>
         {
@@ -51,7 +50,7 @@ public sealed class ImportJobTests : IImportFiles, IAsyncDisposable
             others.Dispose();
         });
 
-        Assert.Equal(["memory that the pages of other imports use"], waits);
+        Assert.Equal(["memory that other imports use"], waits);
     }
 
     public ValueTask<Stream> OpenAsync(string path, CancellationToken ct)
@@ -88,7 +87,7 @@ public sealed class ImportJobTests : IImportFiles, IAsyncDisposable
             Part = collection.Partitions[0].Id,
         };
         var time = new ManualTime { HasRealTimers = true, Skips = _ => true };
-        var place = new ImportPlace(this, new ImportReader("id:Int64"), IsAlone: true) { Pages = _pages };
+        var place = new ImportPlace(this, new ImportReader("id:Int64"), IsAlone: true) { Memory = _memory };
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         var job = new ImportJob(
             import, collection, place, _world.Handlers.ImportedRows, _world.Log, _world.Catalog, options, time,
@@ -97,7 +96,7 @@ public sealed class ImportJobTests : IImportFiles, IAsyncDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => job.RunAsync(stop.Token));
         var keys = _world.Log.Bodies.OfType<InsertBody>().SelectMany(insert => KeyColumns.KeysOf(insert.Rows.PrimaryKeyColumn));
         Assert.Equal(Enumerable.Range(0, Rows).Select(id => (long)id), keys.Select(key => key.Number).Order());
-        Assert.Equal((0, null), (_pages.Used, job.Files[0].WaitsFor));
+        Assert.Equal((0, null), (_memory.Used, job.Files[0].WaitsFor));
 
         void OnProgress(ImportFile file)
         {

@@ -1,4 +1,3 @@
-using Google.Protobuf.Collections;
 using MiniMilvus.Contracts.Wire.Schema;
 using CoreField = MiniMilvus.Core.Schema.FieldSchema;
 using CoreSchema = MiniMilvus.Core.Schema.CollectionSchema;
@@ -18,7 +17,7 @@ internal static class RowMemory
     /// <summary>A row's key in the checks for duplicates, in the delete that accompanies it, and in the response.</summary>
     private const int KeyBytes = 96;
 
-    public static long Of(CoreSchema schema, RepeatedField<FieldData> fields, uint rows)
+    public static long Of(CoreSchema schema, IEnumerable<FieldData> fields, uint rows)
     {
         var bytes = rows * schema.Fields.Sum(FixedBytesOf);
         foreach (var data in fields)
