@@ -12,6 +12,7 @@ public sealed class ProxyMetrics : IDisposable
     private readonly Histogram<double> _latency;
     private readonly Counter<long> _insertedRows;
     private readonly Counter<long> _deletedRows;
+    private readonly Counter<long> _skippedRows;
     private readonly Counter<long> _searchedVectors;
     private readonly Counter<long> _distances;
 
@@ -21,6 +22,7 @@ public sealed class ProxyMetrics : IDisposable
         _latency = _meter.CreateHistogram<double>("milvus_proxy_req_latency", "ms", "RPC duration by name");
         _insertedRows = _meter.CreateCounter<long>("milvus_proxy_insert_vectors_count", description: "rows written by insert and upsert");
         _deletedRows = _meter.CreateCounter<long>("milvus_proxy_delete_vectors_count", description: "primary keys sent to be deleted");
+        _skippedRows = _meter.CreateCounter<long>("minimilvus_proxy_skipped_rows", description: "rows skipped for their lower version");
         _searchedVectors = _meter.CreateCounter<long>("milvus_proxy_search_vectors_count", description: "query vectors searched");
         _distances = _meter.CreateCounter<long>("minimilvus_proxy_search_distances", description: "distances that searches computed");
     }
@@ -32,6 +34,8 @@ public sealed class ProxyMetrics : IDisposable
     }
 
     public void Inserted(long rows) => _insertedRows.Add(rows);
+
+    public void Skipped(long rows) => _skippedRows.Add(rows);
 
     public void Deleted(long keys) => _deletedRows.Add(keys);
 

@@ -30,16 +30,21 @@ internal static class ProxyServices
         var grouped = new GroupedSearcher(searcher, options);
         var rowRouter = new RowRouter(options, new TokenForwarder(options.RequestBytesMax, given.LogEntryBytesMax));
         var runner = new WriteRunner(streaming, catalog, coordinator, given.Room, reader.RecordWrite, options, time);
-        var keyReader = new KeyReader(retriever);
+        var keyReader = new KeyReader(retriever, streaming, given.Catalog, given.Files, given.Log, options, time);
         var catalogGuard = new CatalogGuard(given.Catalog, options, time);
         var plans = new PlanServices(
             catalog,
             rowRouter,
-            new KeyGuard(streaming, given.Catalog, timestamps, keyReader, given.Files, given.Log, options, time),
+            new KeyGuard(streaming, given.Catalog, timestamps, keyReader),
             new KeyGenerator(coordinator, given.ReadDeploymentId),
             new FilterMatcher(catalog, timestamps, retriever, keyReader, rowRouter, given.Room, options),
-            timestamps, retriever, streaming, given.Stations, options);
+            timestamps,
+            retriever,
+            new DocumentReader(streaming, timestamps, retriever, keyReader, options),
+            new Tombstones(streaming),
+            streaming, given.Stations, options);
         var locks = new RowLocks(options, time);
+        var versioned = new VersionedWriter(plans, runner, coordinator, metrics);
         var schemas = new SchemaValidator(options);
         var properties = new PropertyRules(given.Loggers.CreateLogger<PropertyRules>());
         var changes = new AccessChanges(catalog, given.Access, coordinator);
@@ -65,8 +70,8 @@ internal static class ProxyServices
             new FiguresHandler(catalog, new CollectionTable(given.AskOpenShards, options, time)),
             new SegmentHandler(catalog, given.QueryNodes),
             new ResourceGroupHandler(catalog, schemas),
-            new InsertHandler(plans, new RowValidator(options), runner, locks, coordinator, given.Room, metrics),
-            new DeleteHandler(plans, runner, locks, coordinator, metrics),
+            new InsertHandler(plans, new RowValidator(options), runner, versioned, locks, coordinator, given.Room, metrics),
+            new DeleteHandler(plans, runner, versioned, locks, coordinator, metrics),
             new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.Room, options),
             new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, given.Room, options),
             new QueryHandler(catalog, catalogGuard, timestamps, retriever, options),

@@ -102,6 +102,8 @@ public sealed class RemoteStreamingHandlerTests
         var claim = new KeyClaim(new PartitionId(4), keys, tenants, KeyScope.OtherTenants);
         Assert.Equal(new KeyCheck(IsFree: true, new Timestamp(4)), await handler.CheckKeysAsync(shard, new Term(1), claim, default));
         Assert.False((await handler.CheckKeysAsync(shard, new Term(1), claim with { Tenants = null }, default)).IsFree);
+        var tombstones = await handler.FindTombstonesAsync(shard, new Term(1), [1, UInt128.MaxValue - 1], default);
+        Assert.Equal(new Tombstone(UInt128.MaxValue - 1, Version: -7), Assert.Single(tombstones));
 
         var turn = new Turn(new Timestamp(9), Filter: null, TimeSpan.FromSeconds(5));
         await handler.ReserveAsync(shard, new Term(1), turn, default);
@@ -144,6 +146,10 @@ public sealed class RemoteStreamingHandlerTests
 
         public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct) =>
             new(key.SentAfter is { } tick ? new Repeated(tick, key.Receipt) : null);
+
+        public ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(
+            VChannel shard, Term term, ImmutableArray<UInt128> documents, CancellationToken ct) =>
+            new([new Tombstone(documents[^1], Version: -7)]);
 
         public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct) => new(new KeyCheck(
             claim.ConflictWith(0, new RowOwner(claim.Partition, new PrimaryKey("other"))) == KeyScope.OtherTenants,

@@ -204,6 +204,9 @@ public sealed class ChannelAppenderTests
         public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct) =>
             throw new NotSupportedException();
 
+        public ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(
+            VChannel shard, Term term, ImmutableArray<UInt128> documents, CancellationToken ct) => throw new NotSupportedException();
+
         public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct) =>
             throw new NotSupportedException();
 

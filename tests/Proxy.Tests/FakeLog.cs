@@ -84,6 +84,9 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IWriteClient, ILogR
             ? throw MiniMilvusException.Invalid("the idempotency key belongs to another request")
             : new(repeat);
 
+    public ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(
+        VChannel shard, ImmutableArray<UInt128> documents, CancellationToken ct) => throw new NotSupportedException();
+
     public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, KeyClaim claim, CancellationToken ct) =>
         new(new KeyCheck(AreNew(shard.Collection, claim.Keys), coordinator.Now()));
 

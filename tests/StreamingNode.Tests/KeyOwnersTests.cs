@@ -47,7 +47,7 @@ public sealed class KeyOwnersTests
         for (var batch = 0; batch < Batches; batch++)
         {
             // Each batch repeats half of the previous one, in the other of two partitions.
-            owners.Load(shard, new(batch % 2), Rows(batch * Batch / 2, Batch).Rows.PrimaryKeyColumn, tenants: null);
+            owners.Load(shard, new(batch % 2), Rows(batch * Batch / 2, Batch).Rows);
             await owners.SpillAsync(owners.FindOversized()!, disk, default);
             Assert.InRange(quota.Used, 0, 1000);
         }

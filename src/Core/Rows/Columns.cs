@@ -1,11 +1,16 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Core.Rows;
 
 /// <summary>Columns and batches put together.</summary>
 public static class Columns
 {
+    /// <summary>Rows that are older than the field have its default value.</summary>
+    internal static Column FindOrDefault(RowBatch rows, FieldSchema field) =>
+        rows.Find(field.Id) ?? ColumnTypes.Of(field).NewDefault(field, rows.Count);
+
     /// <summary>One column after the other. All have the same field and type, but vectors may differ in width.</summary>
     public static Column Concat(IReadOnlyList<Column> parts)
     {

@@ -17,6 +17,10 @@ public interface IStreamingHandler
     /// <summary>Null if the shard has not applied a request with this key. Nothing is written.</summary>
     ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct);
 
+    /// <summary>The durable tombstones that these documents have in the shard's log. Nothing is written.</summary>
+    ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(
+        VChannel shard, Term term, ImmutableArray<UInt128> documents, CancellationToken ct);
+
     /// <summary>Whether it is certain that no row blocks the claim. Nothing is written.</summary>
     ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct);
 

@@ -13,6 +13,9 @@ public interface IWriteClient : IStreamingClient
     /// <inheritdoc cref="IStreamingHandler.FindReceiptAsync"/>
     ValueTask<Repeated?> FindReceiptAsync(VChannel shard, AppendKey key, CancellationToken ct);
 
+    /// <inheritdoc cref="IStreamingHandler.FindTombstonesAsync"/>
+    ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(VChannel shard, ImmutableArray<UInt128> documents, CancellationToken ct);
+
     /// <inheritdoc cref="IStreamingHandler.CheckKeysAsync"/>
     ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, KeyClaim claim, CancellationToken ct);
 

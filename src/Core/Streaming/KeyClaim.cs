@@ -3,6 +3,7 @@ using MiniMilvus.Core.Rows;
 namespace MiniMilvus.Core.Streaming;
 
 /// <summary>The keys that a write is about to give rows, and the owner of each.</summary>
+/// <param name="Keys">Primary keys, or the names of documents (S24).</param>
 /// <param name="Tenants">The partition key of each row, or null if the collection or the write has none.</param>
 public sealed record KeyClaim(PartitionId Partition, Column Keys, Column? Tenants, KeyScope Scope)
 {

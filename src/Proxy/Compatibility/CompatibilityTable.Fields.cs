@@ -95,6 +95,7 @@ internal static partial class CompatibilityTable
             "Not in Milvus: [replaces a document](api.md#replacing-a-document)."),
         Applied("FieldPartialUpdateOp", "field_name op"),
         Applied("DeleteRequest", "expr expr_template_values"),
+        Applied("DeleteRequest", "version", "Not in Milvus: it removes the named documents unless they are newer."),
         NoEffect("DeleteRequest", "consistency_level", "A delete always matches rows at the Strong level."),
         Applied("FieldData", "type field_name scalars vectors struct_arrays is_dynamic valid_data"),
         NoEffect("FieldData", "field_id", "The name selects the field."),

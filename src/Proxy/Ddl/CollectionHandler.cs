@@ -7,6 +7,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Values;
+using MiniMilvus.Proxy.Writes;
 using MiniMilvus.Storage.Catalog;
 using ConsistencyLevel = MiniMilvus.Core.Schema.ConsistencyLevel;
 using CoreSchema = MiniMilvus.Core.Schema.CollectionSchema;
@@ -59,6 +60,7 @@ internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validat
         }
 
         propertyRules.Check(request.Properties.ToDictionary(), schema);
+        DocumentRule.Of(properties, schema);
         var consistency = PropertyRules.Consistency(properties) ?? (ConsistencyLevel)request.ConsistencyLevel;
         Catalog.RequireDatabase(snapshot, database);
         if (IsThereAlready(snapshot, database, schema, shards, mayDescribe))
@@ -260,6 +262,8 @@ internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validat
         }
 
         propertyRules.Check(request.Properties.ToDictionary(), collection.Schema);
+        var altered = collection.Properties.SetItems(request.Properties.ToDictionary()).RemoveRange(request.DeleteKeys);
+        DocumentRule.Of(altered, collection.Schema);
         await catalog.ExecuteAsync(new AlterCollection(
             database, collection.Name, TimeZones.Checked(request.Properties.ToDictionary()), TimeZones.Deleted(request.DeleteKeys)), ct);
         return StatusMapper.Success();

@@ -76,7 +76,8 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
         RunWrite(context, request.DbName, request, _handlers.Inserting.UpsertAsync);
 
     public override Task<MutationResult> Delete(DeleteRequest request, ServerCallContext context) =>
-        RunWrite(context, request.DbName, request, _handlers.Deleting.DeleteAsync);
+        RunWrite(context, request.DbName, request,
+            (call, sent, ct) => _handlers.Deleting.DeleteAsync(call, sent, AccessInterceptor.RequesterOf(context)?.User, ct));
 
     public override Task<SearchResults> Search(SearchRequest request, ServerCallContext context) =>
         RunRead(context, request, request.DbName, request.CollectionName, ct => _handlers.Catalog.ReadAsync(

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
@@ -28,6 +29,12 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
         var command = CommandOf(database, request, groups, requester);
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         Catalog.Partition(collection, command.Partition);
+        if (DocumentRule.Of(collection) is not null)
+        {
+            throw MiniMilvusException.Invalid($"collection '{collection.Name}' has versions, but an import job replaces no rows; use the "
+                + $"command `minimilvus import`, or run the job before you set {DocumentVersions.VersionProperty}");
+        }
+
         var id = await ids.AllocateIdsAsync(1, ct);
         var keyed = key is null ? null : new ImportKey(key.Text, Fingerprint.Of(command));
         await catalog.ExecuteAsync(command with { Collection = collection.Name, Id = id, Key = keyed, Requester = requester }, ct);

@@ -116,6 +116,10 @@ public sealed class ChannelAppender(
     public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, AppendKey key, CancellationToken ct) =>
         AskAsync(shard.PChannel, "lookup of a receipt", (owner, term, token) => owner.FindReceiptAsync(shard, term, key, token), ct);
 
+    public ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(
+        VChannel shard, ImmutableArray<UInt128> documents, CancellationToken ct) =>
+        AskAsync(shard.PChannel, "lookup of deletes", (owner, term, token) => owner.FindTombstonesAsync(shard, term, documents, token), ct);
+
     public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, KeyClaim claim, CancellationToken ct) =>
         AskAsync(shard.PChannel, "check of keys", (owner, term, token) => owner.CheckKeysAsync(shard, term, claim, token), ct);
 

@@ -14,13 +14,19 @@ namespace MiniMilvus.Proxy.Writes;
 
 /// <summary>Handles delete requests, by primary keys or by a filter.</summary>
 internal sealed class DeleteHandler(
-    PlanServices services, WriteRunner runner, RowLocks locks, ITimestampOracle oracle, ProxyMetrics metrics)
+    PlanServices services, WriteRunner runner, VersionedWriter versioned, RowLocks locks, ITimestampOracle oracle, ProxyMetrics metrics)
 {
-    public async ValueTask<MutationResult> DeleteAsync(WriteCall call, DeleteRequest request, CancellationToken ct)
+    /// <param name="user">The user whose share its tombstones count toward, if any.</param>
+    public async ValueTask<MutationResult> DeleteAsync(WriteCall call, DeleteRequest request, string? user, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
         var collection = await services.Catalog.CollectionAsync(call.Database, request.CollectionName, ct);
         var filter = Parse(request, collection);
+        if (request.HasVersion)
+        {
+            return await call.ApplyAsync(collection, keyed => versioned.DeleteAsync(collection, request, filter, user, keyed, ct), ct);
+        }
+
         return await call.ApplyAsync(collection, keyed => DeleteAsync(collection, request, filter, keyed, ct), ct);
     }
 
@@ -67,7 +73,12 @@ internal sealed class DeleteHandler(
 
         var done = await runner.RunAsync(collection, new DeletePlan(services, request.PartitionName, filter, keys), keyed, ct);
         var tick = done.Tick == Timestamp.Zero ? (await oracle.AllocateTimestampsAsync(1, ct)).First : done.Tick;
-        metrics.Deleted(keyed is { IsRepeat: true } ? 0 : done.Rows);
+        if (keyed is not { IsRepeat: true })
+        {
+            metrics.Deleted(done.Rows);
+            await versioned.ForgetAsync(collection, request.PartitionName, filter, ct);
+        }
+
         return Result(collection, done.Rows, tick);
     }
 }

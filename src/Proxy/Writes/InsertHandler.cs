@@ -22,8 +22,8 @@ namespace MiniMilvus.Proxy.Writes;
 /// Station 1: handles insert and upsert requests. Rows are validated (station 2), given primary keys, routed (3) and appended (4).
 /// </summary>
 internal sealed class InsertHandler(
-    PlanServices services, RowValidator validator, WriteRunner runner, RowLocks locks, ITimestampOracle oracle, MessageRoom room,
-    ProxyMetrics metrics)
+    PlanServices services, RowValidator validator, WriteRunner runner, VersionedWriter versioned, RowLocks locks,
+    ITimestampOracle oracle, MessageRoom room, ProxyMetrics metrics)
 {
     /// <param name="mayReplace">Whether the caller may replace the row of an existing key.</param>
     public async ValueTask<MutationResult> InsertAsync(WriteCall call, InsertRequest request, bool mayReplace, CancellationToken ct)
@@ -54,9 +54,20 @@ internal sealed class InsertHandler(
         if (rows.Keys is not null && !RestoredRows.AreIn(request))
         {
             // S17. A generated key has no row to replace.
-            batch = RepeatedKeys.Collapse(collection.Schema, batch);
             scope = KeyGuard.ScopeOfInsert(collection, request.PartitionName, mayReplace);
             await locks.WaitAsync(collection.Id, keys, ct);
+            if (DocumentRule.Of(collection) is { } rule)
+            {
+                var versions = new VersionedPlan(services, rule, request.PartitionName, keyed)
+                {
+                    Rows = new InsertPlan(services, new RowWrite(request.PartitionName, batch, result), scope),
+                    CannotRemove = mayReplace ? null : $"which needs the privilege Upsert or Delete on collection '{collection.Name}'",
+                    IsSchemaBound = IsSchemaBound(collection, request.SchemaTimestamp),
+                };
+                return await versioned.WriteAsync(collection, versions, isUpsert: false, keyed, ct);
+            }
+
+            batch = RepeatedKeys.Collapse(collection.Schema, batch);
         }
 
         var plan = new InsertPlan(services, new RowWrite(request.PartitionName, batch, result), scope)
@@ -80,11 +91,8 @@ internal sealed class InsertHandler(
         var write = new RowWrite(isNewPartition ? "" : request.PartitionName, Batch(collection, rows, keys), Result: []);
         var claim = write.ClaimIn(collection, KeyGuard.ScopeOfInsert(collection, request.PartitionName, mayReplace));
         services.Router.Route(collection, claim.Partition, write.Rows); // Checks the sizes.
-        return new MutationResult
-        {
-            Status = StatusMapper.Success(),
-            DeleteCnt = isNewPartition ? 0 : await services.Guard.CountReplacedAsync(collection, claim, ct),
-        };
+        var replaced = isNewPartition ? 0 : await services.Guard.CountReplacedAsync(collection, claim, ct);
+        return new MutationResult { Status = StatusMapper.Success(), DeleteCnt = DocumentRule.Of(collection) is null ? replaced : 0 };
     }
 
     private static KeyRule KeyRuleOf(CollectionRecord collection, InsertRequest request) =>
@@ -120,6 +128,11 @@ internal sealed class InsertHandler(
         await room.Current.ReserveAsync(RowMemory.Of(collection.Schema, request.FieldsData, request.NumRows), presentBytes: 0, ct);
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial, ct);
         services.Emit(Station.RowValidator, collection, rows.Count);
+        if (DocumentRule.Of(collection) is { } rule)
+        {
+            return await UpsertVersionsAsync(collection, request, rule, rows, isPartial ? operations : null, keyed, ct);
+        }
+
         if (rows.Keys is not null)
         {
             await services.Generator.ReserveAsync(collection, rows.Keys, ct);
@@ -148,8 +161,43 @@ internal sealed class InsertHandler(
             throw MiniMilvusException.Invalid("upsert: a replace filter needs whole rows, so it cannot be combined with a partial update");
         }
 
+        if (DocumentRule.Of(collection) is not null)
+        {
+            throw MiniMilvusException.Invalid(
+                $"upsert: in collection '{collection.Name}', a higher version replaces a document; send the rows without a replace filter");
+        }
+
         return FilterText.Parse(request.ReplaceFilter, collection, request.ExprTemplateValues, TimeZones.Of(collection))
             ?? throw MiniMilvusException.Invalid("upsert: expected a replace filter, found an empty one");
+    }
+
+    /// <param name="operations">Null unless the upsert is partial.</param>
+    private async ValueTask<MutationResult> UpsertVersionsAsync(
+        CollectionRecord collection, UpsertRequest request, DocumentRule rule, ValidRows rows, FieldOperations? operations,
+        KeyedRequest? keyed, CancellationToken ct)
+    {
+        var (partition, keys) = (request.PartitionName, rows.Keys!);
+        IRowPlan rowPlan;
+        if (operations is null)
+        {
+            var write = new RowWrite(partition, Batch(collection, rows, keys), Result: []);
+            rowPlan = new InsertPlan(services, write, KeyGuard.ScopeOfUpsert(collection, partition));
+            await locks.WaitAsync(collection.Id, keys, ct);
+        }
+        else
+        {
+            RepeatedKeys.RequireNone("upsert", collection.Schema, keys);
+            rowPlan = new PartialUpsertPlan(services, partition, rows, operations, keyed);
+        }
+
+        using var held = operations is null ? null : await locks.AcquireAsync(collection.Id, keys, ct);
+        var plan = new VersionedPlan(services, rule, partition, keyed)
+        {
+            Rows = rowPlan,
+            CannotRemove = operations is null ? null : "which a partial upsert does not do; name all of its rows, or upsert whole rows",
+            IsSchemaBound = IsSchemaBound(collection, request.SchemaTimestamp),
+        };
+        return await versioned.WriteAsync(collection, plan, isUpsert: true, keyed, ct);
     }
 
     private async ValueTask<MutationResult> MergeAsync(

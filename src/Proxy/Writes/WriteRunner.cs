@@ -223,7 +223,7 @@ internal sealed class WriteRunner(
 
     private sealed record Run(WritePlan Plan, KeyedRequest? Keyed, WriteTurn Turn, Backoff Pause)
     {
-        public WriteProgress Progress { get; } = new();
+        public WriteProgress Progress => Plan.Progress;
 
         public required CollectionRecord Collection { get; set; }
 

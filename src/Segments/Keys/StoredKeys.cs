@@ -4,6 +4,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Compaction;
@@ -24,8 +25,6 @@ internal sealed class StoredKeys(IObjectStore objects, CatalogSnapshot snapshot,
         [.. collection.Partitions.Where(p => p.State is DdlState.Created or DdlState.Importing).Select(p => p.Id)];
 
     private readonly Timestamp _expired = TimeToLive.ExpiredAt(collection, at);
-
-    public CollectionRecord Collection => collection;
 
     public IEnumerable<SegmentRecord> Segments => SegmentsIn(SegmentState.Flushed);
 
@@ -57,14 +56,11 @@ internal sealed class StoredKeys(IObjectStore objects, CatalogSnapshot snapshot,
         throw MiniMilvusException.NotFound(ErrorReason.CollectionNotFound, $"collection not found: {id} was dropped");
     }
 
-    /// <summary>Whether a segment can have a key of the range. Null stands for any key.</summary>
-    public static bool MayHave(SegmentRecord segment, KeyRange? keys) => keys is null || segment.Keys is null || keys.Meets(segment.Keys);
-
-    /// <summary>The keys and tenants of all rows of a segment, deleted ones included.</summary>
-    public async ValueTask<(Column Keys, Column? Tenants)> ReadAsync(SegmentRecord segment, CancellationToken ct)
+    /// <summary>The keys, tenants and given fields of all rows of a segment, deleted ones included.</summary>
+    public async ValueTask<RowBatch> ReadAsync(SegmentRecord segment, FieldId?[] fields, CancellationToken ct)
     {
         var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-        return (await reader.ReadColumnAsync(reader.Manifest.PrimaryKey, ct), await ReadTenantsAsync(reader, ct));
+        return await reader.ReadFieldsAsync(field => field == collection.Schema.PartitionKey?.Id || fields.Contains(field), null, ct);
     }
 
     /// <summary>The inserts and deletes of a shard that its files may lack. The log must have been asked for a tick.</summary>
@@ -87,7 +83,7 @@ internal sealed class StoredKeys(IObjectStore objects, CatalogSnapshot snapshot,
     }
 
     /// <summary>The keys of a segment, with the rows dropped that have expired or that a delete file removes.</summary>
-    public async ValueTask<KeptRows> OpenAsync(SegmentRecord segment, CancellationToken ct)
+    private async ValueTask<KeptRows> OpenAsync(SegmentRecord segment, CancellationToken ct)
     {
         var rows = await KeptRows.OpenAsync(objects, segment, ct);
         foreach (var file in snapshot.DeleteFilesOf(segment.Channel).Values.Where(file => CompactionPlanner.Concerns(file, segment)))
@@ -106,55 +102,52 @@ internal sealed class StoredKeys(IObjectStore objects, CatalogSnapshot snapshot,
         return rows;
     }
 
-    /// <summary>The rows of the keys in the given segments, and their ticks. Deletes that are only in the log are not applied.</summary>
-    public async ValueTask<List<(KeyedRow Row, Timestamp Tick)>> FindAsync(
-        IEnumerable<SegmentRecord> segments, Column keys, CancellationToken ct)
+    /// <summary>The live rows of a shard that have one of the values. A row that is in a file and in the log is returned twice.</summary>
+    /// <param name="values">Primary keys, or the names of documents.</param>
+    /// <param name="version">The field of the rows' versions, if they are wanted.</param>
+    public async ValueTask<List<KeyedRow>> FindLiveAsync(
+        ILogReader log, VChannel shard, Column values, FieldSchema? version, CancellationToken ct)
     {
-        var found = new List<(KeyedRow, Timestamp)>();
-        var (wanted, range) = (new WantedKeys(keys), KeyRange.Of(keys));
-        foreach (var segment in segments.Where(segment => MayHave(segment, range)))
+        var (wanted, field) = (new WantedKeys(values), collection.Schema.Find(values.Field)!);
+        var range = field.IsPrimaryKey ? KeyRange.Of(values) : null;
+        var found = new List<(KeyedRow Row, Timestamp Tick)>();
+        foreach (var segment in Segments.Where(s => s.Channel == shard && (range is null || s.Keys is null || range.Meets(s.Keys))))
         {
-            var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-            var rows = wanted.RowsIn(await reader.ReadColumnAsync(reader.Manifest.PrimaryKey, ct));
-            if (rows.Length == 0)
+            var stored = await ReadAsync(segment, [field.Id, version?.Id], ct);
+            if (Match(segment.Partition, stored) is [_, ..] matches)
             {
-                continue;
-            }
-
-            var live = await OpenAsync(segment, ct);
-            var tenants = await ReadTenantsAsync(reader, ct);
-            foreach (var row in rows.Where(live.IsKept))
-            {
-                var owner = RowOwner.Of(segment.Partition, tenants, row);
-                found.Add((new KeyedRow(RowBatch.KeyOf(live.Keys, row), owner), new Timestamp(live.TickOf(row))));
+                var live = await OpenAsync(segment, ct);
+                found.AddRange(matches.Where(m => live.IsKept(m.Index)).Select(m => (m.Row, new Timestamp(live.TickOf(m.Index)))));
             }
         }
 
-        return found;
-    }
-
-    /// <summary>The live rows of the keys in a shard. A row that is both in a file and in the log is returned twice.</summary>
-    public async ValueTask<List<KeyedRow>> FindLiveAsync(ILogReader log, VChannel shard, Column keys, CancellationToken ct)
-    {
-        var rows = await FindAsync(Segments.Where(segment => segment.Channel == shard), keys, ct);
-        var wanted = new WantedKeys(keys);
         await foreach (var message in ReadUnflushedAsync(log, shard, ct))
         {
-            if (message.Body is DeleteBody delete)
+            if (message.Body is DeleteBody delete && found.Count > 0)
             {
-                var deleted = wanted.RowsIn(delete.Keys).Select(row => RowBatch.KeyOf(delete.Keys, row)).ToHashSet();
+                var deleted = Enumerable.Range(0, delete.Keys.Count).Select(row => RowBatch.KeyOf(delete.Keys, row)).ToHashSet();
                 var before = delete.BeforeIn(message);
-                rows.RemoveAll(r => r.Tick < before && deleted.Contains(r.Row.Key) && delete.Partition.Covers(r.Row.Owner.Partition));
+                found.RemoveAll(r => r.Tick < before && deleted.Contains(r.Row.Key) && delete.Partition.Covers(r.Row.Owner.Partition));
             }
             else if (message.Body is InsertBody insert && message.CommitTick > _expired)
             {
-                var tenants = TenantsOf(insert);
-                rows.AddRange(wanted.RowsIn(insert.Rows.PrimaryKeyColumn).Select(
-                    row => (new KeyedRow(insert.Rows.KeyAt(row), RowOwner.Of(insert.Partition, tenants, row)), message.CommitTick)));
+                found.AddRange(Match(insert.Partition, insert.Rows).Select(match => (match.Row, message.CommitTick)));
             }
         }
 
-        return rows.ConvertAll(found => found.Row);
+        return found.ConvertAll(match => match.Row);
+
+        (int Index, KeyedRow Row)[] Match(PartitionId partition, RowBatch rows)
+        {
+            var names = Columns.FindOrDefault(rows, field);
+            var tenants = collection.Schema.PartitionKey is { } key ? rows.Find(key.Id) : null;
+            var versions = version is null ? null : Columns.FindOrDefault(rows, version);
+            return Array.ConvertAll(wanted.RowsIn(names), row => (row, new KeyedRow(rows.KeyAt(row), RowOwner.Of(partition, tenants, row))
+            {
+                Document = RowBatch.KeyOf(names, row),
+                Version = versions is null ? 0 : RowBatch.KeyOf(versions, row).Number,
+            }));
+        }
     }
 
     private static IEnumerable<object?> InputsOf(CatalogSnapshot snapshot, CollectionRecord collection) =>
@@ -166,11 +159,6 @@ internal sealed class StoredKeys(IObjectStore objects, CatalogSnapshot snapshot,
 
     private IEnumerable<SegmentRecord> SegmentsIn(SegmentState state) =>
         snapshot.SegmentsOf(collection.Id).Values.Where(segment => segment.State == state && _partitions.Contains(segment.Partition));
-
-    private Column? TenantsOf(InsertBody insert) => collection.Schema.PartitionKey is { } field ? insert.Rows.Find(field.Id) : null;
-
-    private async ValueTask<Column?> ReadTenantsAsync(SegmentReader reader, CancellationToken ct) =>
-        collection.Schema.PartitionKey is { } field ? await reader.ReadColumnAsync(field.Id, ct) : null;
 
     private sealed class WantedKeys(Column keys)
     {

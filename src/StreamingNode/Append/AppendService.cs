@@ -96,6 +96,13 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
         return await owner.FindReceiptAsync(key, ct);
     }
 
+    public async ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(
+        VChannel shard, Term term, ImmutableArray<UInt128> documents, CancellationToken ct)
+    {
+        var owner = await WaitForOwnerAsync(shard.PChannel, term, ct);
+        return await owner.FindTombstonesAsync(documents, ct);
+    }
+
     public async ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct)
     {
         var owner = await WaitForOwnerAsync(shard.PChannel, term, ct);

@@ -209,6 +209,20 @@ internal sealed class ChannelOwner : IAsyncDisposable
         return new Repeated(first.Tick, first.Receipt);
     }
 
+    /// <inheritdoc cref="IStreamingHandler.FindTombstonesAsync"/>
+    public async ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(ImmutableArray<UInt128> documents, CancellationToken ct)
+    {
+        await (_archive?.LoadAsync(ct) ?? Task.CompletedTask);
+        var now = await GetConfirmedTickAsync(Timestamp.Zero, ct);
+        var (found, changedAt) = _receipts.FindTombstones(documents, now);
+        if (changedAt > now)
+        {
+            await SignalAsync(Timestamp.Zero, ct); // Waits until that append is durable.
+        }
+
+        return found;
+    }
+
     /// <inheritdoc cref="IStreamingHandler.CheckKeysAsync"/>
     public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, KeyClaim claim, CancellationToken ct) =>
         KeyLoader?.CheckAsync(shard, claim, ct) ?? new(Keys.Check(shard, claim));

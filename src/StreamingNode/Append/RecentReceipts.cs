@@ -24,6 +24,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
     private readonly Dictionary<UInt128, LoggedReceipt> _byKey = [];
     private readonly ReceiptQueue _userKeys = new();
     private readonly ReceiptQueue _generatedKeys = new();
+    private readonly RecentTombstones _tombstones = new();
 
     /// <summary>Receipts of generated keys at or below this tick may have been evicted.</summary>
     private Timestamp _evictedUntil;
@@ -52,6 +53,18 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
 
             CheckUnknownKey(key, now);
             return null;
+        }
+    }
+
+    /// <summary>Throws if tombstones may have been lost.</summary>
+    /// <returns>Also the tick of the last append that the answer may depend on.</returns>
+    public (ImmutableArray<Tombstone> Found, Timestamp ChangedAt) FindTombstones(ImmutableArray<UInt128> documents, Timestamp now)
+    {
+        lock (_lock)
+        {
+            Expire(now);
+            CheckUnknownKey(new AppendKey(Tombstone.ToReceipt([])), now);
+            return (_tombstones.Find(documents), _tombstones.ChangedAt);
         }
     }
 
@@ -89,6 +102,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
             var logged = new LoggedReceipt(receipt, tick, user);
             (_byKey[receipt.Key], _newestTick) = (logged, tick);
             (receipt.IsGenerated ? _generatedKeys : _userKeys).Enqueue(logged);
+            _tombstones.Add(logged);
             Expire(tick);
         }
     }
@@ -118,6 +132,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
             _byKey.Clear();
             _userKeys.Clear();
             _generatedKeys.Clear();
+            _tombstones.Clear();
             foreach (var (receipt, tick, user) in file.Receipts.Concat(later))
             {
                 Add(receipt, tick, user);
@@ -165,6 +180,8 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
 
     private Timestamp Evict(LoggedReceipt logged)
     {
+        _tombstones.Expire(logged);
+
         // If the key was reused after it expired, keep the newer receipt.
         if (_byKey.GetValueOrDefault(logged.Receipt.Key).Tick == logged.Tick)
         {
@@ -176,7 +193,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
 
     /// <summary>
     /// A queue of receipts in tick order. Its weight approximates its memory use: each receipt weighs 1, plus 1 for every
-    /// <see cref="BytesPerWeight"/> bytes of its result.
+    /// <see cref="BytesPerWeight"/> bytes of its result, or 1 for every tombstone.
     /// </summary>
     private sealed class ReceiptQueue
     {
@@ -213,7 +230,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
 
         private void AdjustWeight(LoggedReceipt logged, int sign)
         {
-            var weight = sign * (1 + (logged.Receipt.Result.Length / BytesPerWeight));
+            var weight = sign * Math.Max(1 + (logged.Receipt.Result.Length / BytesPerWeight), Tombstone.In(logged.Receipt).Length);
             Weight += weight;
             if (logged.User is { } user && (_byUser[user] = WeightOf(user) + weight) == 0)
             {

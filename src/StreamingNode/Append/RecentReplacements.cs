@@ -13,14 +13,20 @@ internal sealed class RecentReplacements(Timestamp completeAbove)
 {
     private const int Capacity = 1024;
 
+    /// <summary>A write with versions has a term for each of its documents.</summary>
+    private const int TermsMax = 1 << 20;
+
     private readonly LinkedList<(VChannel Shard, FilterFootprint Footprint, Timestamp Tick)> _newestFirst = [];
+    private long _terms;
 
     public void Add(VChannel shard, FilterFootprint footprint, Timestamp tick)
     {
         _newestFirst.AddFirst((shard, footprint, tick));
-        if (_newestFirst.Count > Capacity)
+        _terms += footprint.Terms.Length;
+        while (_newestFirst.Count > Capacity || _terms > TermsMax)
         {
-            completeAbove = _newestFirst.Last!.Value.Tick;
+            _terms -= _newestFirst.Last!.Value.Footprint.Terms.Length;
+            completeAbove = _newestFirst.Last.Value.Tick;
             _newestFirst.RemoveLast();
         }
     }

@@ -88,7 +88,8 @@ internal sealed class WriteConflicts(int keysMax, Timestamp firstTickOfTerm, Key
         var (since, deletes) = (condition.ReadAt, bodies.OfType<DeleteBody>());
         return condition.Against switch
         {
-            Against.AllWrites => deletes.Any(delete => _allWrites.MayContain(delete.Collection, delete.Keys, since)),
+            Against.AllWrites => (condition.Filter is { } documents && _replacements.MayOverlap(shard, documents, since))
+                || deletes.Any(delete => _allWrites.MayContain(delete.Collection, delete.Keys, since)),
             Against.PartialUpserts when turns.IsUndisturbed(shard, condition) => false,
             Against.PartialUpserts => (condition.Filter is { } filter && _replacements.MayOverlap(shard, filter, since))
                 || deletes.Any(d => d.MatchedAt != Timestamp.Zero && _partialUpserts.MayContain(d.Collection, d.Keys, since)),

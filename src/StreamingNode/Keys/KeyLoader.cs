@@ -63,12 +63,12 @@ internal sealed class KeyLoader(
             _untrimmedKeys.Remove(shard);
         }
 
-        _ = LoadOnceAsync(shard);
+        _ = LoadOnceAsync(shard, implied.Keys.Field);
     }
 
     public async ValueTask<KeyCheck> CheckAsync(VChannel shard, KeyClaim claim, CancellationToken ct)
     {
-        await LoadOnceAsync(shard).WaitAsync(ct);
+        await LoadOnceAsync(shard, claim.Keys.Field).WaitAsync(ct);
         return owners.Check(shard, claim);
     }
 
@@ -85,7 +85,8 @@ internal sealed class KeyLoader(
     }
 
     /// <summary>Never fails. Without a table, every check answers that the rows must be read.</summary>
-    private Task LoadOnceAsync(VChannel shard)
+    /// <param name="field">The primary key, or the field of documents. A table that lacks it is loaded again.</param>
+    private Task LoadOnceAsync(VChannel shard, FieldId field)
     {
         lock (_lock)
         {
@@ -94,13 +95,13 @@ internal sealed class KeyLoader(
                 return running;
             }
 
-            if (owners.IsTracked(shard) || (_failedAt.TryGetValue(shard, out var at) && time.GetElapsedTime(at) < s_retryDelay))
+            if (owners.IsTracked(shard, field) || (_failedAt.TryGetValue(shard, out var at) && time.GetElapsedTime(at) < s_retryDelay))
             {
                 return Task.CompletedTask;
             }
 
             _failedAt.Remove(shard);
-            return _loads[shard] = TryLoadAsync(shard);
+            return _loads[shard] = TryLoadAsync(shard, field);
         }
     }
 
@@ -120,9 +121,9 @@ internal sealed class KeyLoader(
         static IOException NoScratch() => new("they do not fit in memory, and there is no local folder for them; set Cache:Folder");
     }
 
-    private async Task TryLoadAsync(VChannel shard)
+    private async Task TryLoadAsync(VChannel shard, FieldId field)
     {
-        await EvictOnFailureAsync(shard, token => LoadAsync(shard, token));
+        await EvictOnFailureAsync(shard, token => LoadAsync(shard, field, token));
         lock (_lock)
         {
             _loads.Remove(shard);
@@ -151,16 +152,15 @@ internal sealed class KeyLoader(
         }
     }
 
-    private async Task LoadAsync(VChannel shard, CancellationToken ct)
+    private async Task LoadAsync(VChannel shard, FieldId field, CancellationToken ct)
     {
         using var slot = await _slots.ReserveAsync(1, ct);
-        if ((catalog.Current.FindCollection(shard.Collection) ?? (await catalog.RefreshAsync(ct)).FindCollection(shard.Collection))
-            is not { } collection)
+        if ((await catalog.RefreshAsync(ct)).FindCollection(shard.Collection) is not { } collection)
         {
             return;
         }
 
-        var keys = owners.Track(shard, collection.Schema);
+        var keys = owners.Track(shard, collection.Schema, field == collection.Schema.PrimaryKey.Id ? null : field);
         var until = await signal(ct);
         if (await StoredKeys.ReadAsync(objects, catalog, collection.Id, until, FillAsync, ct))
         {
@@ -175,7 +175,7 @@ internal sealed class KeyLoader(
                 {
                     if (message.Body is InsertBody insert)
                     {
-                        owners.Load(keys, insert.Partition, insert.Rows.PrimaryKeyColumn, keys.TenantsOf(insert));
+                        owners.Load(keys, insert.Partition, insert.Rows);
                     }
                 }
             }
@@ -184,8 +184,7 @@ internal sealed class KeyLoader(
             owners.Reserve(keys, Math.Min(owners.FreeKeys, segments.Sum(segment => segment.Rows)));
             foreach (var segment in segments.TakeWhile(_ => owners.IsTracked(shard)))
             {
-                var (segmentKeys, tenants) = await stored.ReadAsync(segment, ct);
-                owners.Load(keys, segment.Partition, segmentKeys, tenants);
+                owners.Load(keys, segment.Partition, await stored.ReadAsync(segment, [field], ct));
                 await MakeRoomAsync();
             }
 

@@ -76,31 +76,39 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
     }
 
     /// <summary>Begins a table that receives the keys of all later appends.</summary>
-    public ShardKeys Track(VChannel shard, CollectionSchema schema)
+    /// <param name="documentField">If given, the table has the names of documents too, and so tells which are new (S24).</param>
+    public ShardKeys Track(VChannel shard, CollectionSchema schema, FieldId? documentField = null)
     {
         lock (_lock)
         {
             Evict(shard);
-            var keys = new ShardKeys(shard, schema.PartitionKey?.Id);
+            var keys = new ShardKeys(shard, schema, documentField is { } id ? schema.Find(id) : null);
             _shards[shard] = keys;
             _memory.Add(keys.Table.Bytes);
             return keys;
         }
     }
 
-    public bool IsTracked(VChannel shard)
+    /// <param name="field">If given, the table must have the values of this field.</param>
+    public bool IsTracked(VChannel shard, FieldId? field = null)
     {
         lock (_lock)
         {
-            return _shards.ContainsKey(shard);
+            return _shards.TryGetValue(shard, out var keys) && (field is null || keys.Has(field.Value));
         }
     }
 
     /// <summary>Makes room for the keys of a load.</summary>
     public void Reserve(ShardKeys shard, long keys) => Change(shard, table => table.Reserve(keys));
 
-    public void Load(ShardKeys shard, PartitionId partition, Column keys, Column? tenants) =>
-        Change(shard, table => table.Add(partition, keys, tenants));
+    public void Load(ShardKeys shard, PartitionId partition, RowBatch rows) => Change(shard, table =>
+    {
+        table.Add(partition, rows.PrimaryKeyColumn, shard.TenantsOf(rows));
+        if (shard.DocumentField is { } field)
+        {
+            table.Add(partition, Columns.FindOrDefault(rows, field), tenants: null);
+        }
+    });
 
     public void EndLoad(ShardKeys shard) => Change(shard, _ => shard.IsComplete = true);
 
@@ -158,7 +166,8 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
     {
         lock (_lock)
         {
-            return new KeyCheck(FindComplete(shard)?.Table.FindSuspects(claim) is [], lastTick);
+            var isFree = FindComplete(shard) is { } keys && keys.Has(claim.Keys.Field) && keys.Table.FindSuspects(claim) is [];
+            return new KeyCheck(isFree, lastTick);
         }
     }
 
@@ -167,8 +176,9 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
     {
         lock (_lock)
         {
+            var rows = insert.Rows;
             return FindComplete(shard) is not { } keys
-                || keys.Table.FindSuspects(new(insert.Partition, insert.Rows.PrimaryKeyColumn, keys.TenantsOf(insert), scope)).Count > 0;
+                || keys.Table.FindSuspects(new(insert.Partition, rows.PrimaryKeyColumn, keys.TenantsOf(rows), scope)).Count > 0;
         }
     }
 
@@ -222,7 +232,7 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
                 switch (body)
                 {
                     case InsertBody insert:
-                        Load(keys, insert.Partition, insert.Rows.PrimaryKeyColumn, keys.TenantsOf(insert));
+                        Load(keys, insert.Partition, insert.Rows);
                         break;
                     case DropPartitionBody drop:
                         keys.Table.Drop(drop.Partition);
@@ -264,7 +274,7 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
     }
 
     /// <summary>Guarded by the lock of its <see cref="KeyOwners"/>.</summary>
-    internal sealed class ShardKeys(VChannel shard, FieldId? tenantField)
+    internal sealed class ShardKeys(VChannel shard, CollectionSchema schema, FieldSchema? documentField)
     {
         public VChannel Shard => shard;
 
@@ -273,6 +283,10 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
         /// <summary>False while the table is being loaded.</summary>
         public bool IsComplete { get; set; }
 
-        public Column? TenantsOf(InsertBody insert) => tenantField is { } field ? insert.Rows.Find(field) : null;
+        public FieldSchema? DocumentField => documentField;
+
+        public bool Has(FieldId field) => field == schema.PrimaryKey.Id || field == documentField?.Id;
+
+        public Column? TenantsOf(RowBatch rows) => schema.PartitionKey is { } field ? rows.Find(field.Id) : null;
     }
 }

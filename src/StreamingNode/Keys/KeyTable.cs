@@ -127,7 +127,7 @@ internal sealed class KeyTable : IDisposable
     /// <summary>Never zero, which marks a free slot. Consecutive numbers are scattered.</summary>
     private static ulong HashOf(Column keys, int row)
     {
-        var hash = KeyHash.Of(keys, row, seed: 0);
+        var hash = KeyHash.Of(keys, row, seed: keys.Field.Value);
         hash = (hash ^ (hash >> 32)) * 0xD6E8_FEB8_6659_FD93;
         hash = (hash ^ (hash >> 32)) * 0xD6E8_FEB8_6659_FD93;
         return (hash & ~OwnerMask) | (1UL << OwnerBits);

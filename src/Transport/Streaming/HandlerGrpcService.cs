@@ -139,6 +139,10 @@ internal sealed class HandlerGrpcService(IStreamingHandler handler) : HandlerSer
             case { FindReceipt: { Idempotency: { } key } lookup }:
                 var first = await handler.FindReceiptAsync(new VChannel(lookup.Vchannel), term, StreamingWire.FromWire(key), ct);
                 return first is null ? new ProduceResponse() : StreamingWire.ToWire(first);
+            case { FindTombstones: { } asked }:
+                var documents = Tombstone.In(WriteReceipt.Decode(asked.Documents.Span)).Select(tombstone => tombstone.Document);
+                var found = await handler.FindTombstonesAsync(new VChannel(asked.Vchannel), term, [.. documents], ct);
+                return new ProduceResponse { Tombstones = StreamingWire.ToWire(Tombstone.ToReceipt(found.AsSpan())) };
             case { CheckKeys: { } claim }:
                 var check = await handler.CheckKeysAsync(new VChannel(claim.Vchannel), term, StreamingWire.FromWire(claim), ct);
                 return new ProduceResponse { Tick = check.At.Value, IsFree = check.IsFree };

@@ -57,6 +57,15 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
         return StreamingWire.OutcomeOf(await AskAsync(shard, term, new ProduceRequest { FindReceipt = lookup }, ct)) as Repeated;
     }
 
+    public async ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(
+        VChannel shard, Term term, ImmutableArray<UInt128> documents, CancellationToken ct)
+    {
+        var asked = Tombstone.ToReceipt([.. documents.Select(document => new Tombstone(document, Version: 0))]);
+        var lookup = new TombstoneLookup { Vchannel = shard.Name, Documents = StreamingWire.ToWire(asked) };
+        var response = await AskAsync(shard, term, new ProduceRequest { FindTombstones = lookup }, ct);
+        return Tombstone.In(WriteReceipt.Decode(response.Tombstones.Span));
+    }
+
     public async ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct)
     {
         var response = await AskAsync(shard, term, new ProduceRequest { CheckKeys = StreamingWire.ToWire(shard, claim) }, ct);

@@ -76,6 +76,9 @@ internal sealed class KeyedCollection(SubscriptionServer server, string name)
     public async Task SetAsync(string property, string value) => AssertOk(
         await AskAsync("collections/alter_properties", new { properties = new Dictionary<string, string> { [property] = value } }));
 
+    public async Task AddFieldAsync(string fieldName, string dataType, object? defaultValue) =>
+        AssertOk(await AskAsync("collections/fields/add", new { schema = new { fieldName, dataType, nullable = true, defaultValue } }));
+
     public Task<JsonElement> DeleteAsync(string filter) => AskAsync("entities/delete", new { filter });
 
     public Task<JsonElement> ReplaceAsync(

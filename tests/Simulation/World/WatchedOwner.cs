@@ -51,6 +51,10 @@ internal sealed class WatchedOwner(IStreamingHandler inner, double lost, Random 
     public ValueTask<Repeated?> FindReceiptAsync(VChannel shard, Term term, AppendKey key, CancellationToken ct) =>
         inner.FindReceiptAsync(shard, term, key, ct);
 
+    public ValueTask<ImmutableArray<Tombstone>> FindTombstonesAsync(
+        VChannel shard, Term term, ImmutableArray<UInt128> documents, CancellationToken ct) =>
+        inner.FindTombstonesAsync(shard, term, documents, ct);
+
     public ValueTask<KeyCheck> CheckKeysAsync(VChannel shard, Term term, KeyClaim claim, CancellationToken ct) =>
         inner.CheckKeysAsync(shard, term, claim, ct);
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Proxy.Rest.Rows;
@@ -60,7 +61,7 @@ internal static class WriteRoutes
             request.FieldsData.AddRange(columns);
             request.SchemaTimestamp = timestamp;
         });
-        return Written(r, "upsertCount", result.UpsertCnt, "upsertIds", result, empty.HasReplaceFilter ? result.DeleteCnt : null);
+        return Written(r, "upsertCount", result.UpsertCnt, "upsertIds", result, empty.HasReplaceFilter);
     }
 
     private static FieldPartialUpdateOp Operation(JsonMembers json)
@@ -77,6 +78,13 @@ internal static class WriteRoutes
         {
             DbName = r.Database, CollectionName = r.Collection, PartitionName = r.Body.Text("partitionName"), Expr = r.Body.Text("filter"),
         };
+        if (r.Body.Has("version"))
+        {
+            request.Version = r.Body.Raw("version").Span is [(byte)'"', ..]
+                ? r.Body.Text("version")
+                : r.Body.Integer("version").ToString(CultureInfo.InvariantCulture);
+        }
+
         var templates = TemplateText.Values(r.Body);
         MutationResult result;
         if (request.Expr.Length > 0)
@@ -101,13 +109,18 @@ internal static class WriteRoutes
     }
 
     private static RestAnswer Written(
-        RestRequest r, string count, long rows, string ids, MutationResult result, long? deleted = null) => RestAnswer.Object(
+        RestRequest r, string count, long rows, string ids, MutationResult result, bool isReplacement = false) => RestAnswer.Object(
         json =>
         {
             json.WriteNumber(count, rows);
-            if (deleted is not null)
+            if (isReplacement || DocumentVersions.CountsSkipped(result))
             {
-                json.WriteNumber("deleteCount", deleted.Value);
+                json.WriteNumber("deleteCount", result.DeleteCnt);
+            }
+
+            if (DocumentVersions.CountsSkipped(result))
+            {
+                json.WriteNumber("skipCount", DocumentVersions.SkippedIn(result));
             }
 
             json.WritePropertyName(ids);

@@ -8,9 +8,7 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Reading;
-using MiniMilvus.Segments.Keys;
 using MiniMilvus.Storage.Catalog;
-using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Proxy.Writes;
 
@@ -18,9 +16,7 @@ namespace MiniMilvus.Proxy.Writes;
 /// Rejects a write whose key belongs to another tenant or partition, or to a row that the user may not replace (S21, decision 33). It asks
 /// the owners of the logs, and reads rows only if a key may have had another owner. It checks all shards before any of them is written.
 /// </summary>
-internal sealed class KeyGuard(
-    IWriteClient streaming, CatalogView view, ReadTimestampResolver timestamps, KeyReader keyReader, IObjectStore files, ILogReader log,
-    ProxyOptions options, TimeProvider time)
+internal sealed class KeyGuard(IWriteClient streaming, CatalogView view, ReadTimestampResolver timestamps, KeyReader keyReader)
 {
     /// <param name="mayReplace">Whether the user may replace any row.</param>
     public static KeyScope ScopeOfInsert(CollectionRecord collection, string partitionName, bool mayReplace)
@@ -127,9 +123,13 @@ internal sealed class KeyGuard(
             return new ShardCheck(shard, check.At, []);
         }
 
-        return collection.IsLoaded && !collection.Partitions.Any(p => p.Id == claim.Partition.Whole && p.IsReleased)
-            ? await ReadLoadedAsync(collection, shard, claim, ct)
-            : await ReadStoredAsync(collection, shard, claim.Keys, ct);
+        if (KeyReader.IsLoaded(collection, claim.Partition))
+        {
+            return await ReadLoadedAsync(collection, shard, claim, ct);
+        }
+
+        var (rows, at) = await keyReader.ReadStoredAsync(collection, shard, claim.Keys, version: null, ct);
+        return new ShardCheck(shard, at, rows);
     }
 
     private async ValueTask<ShardCheck> ReadLoadedAsync(CollectionRecord collection, VChannel shard, KeyClaim claim, CancellationToken ct)
@@ -141,24 +141,6 @@ internal sealed class KeyGuard(
         var rows = await timestamps.ReadAsync(ConsistencyRequest.ForWrite, latest, at,
             snapshot => keyReader.ReadAsync(latest, partition, KeyColumns.KeysOf(claim.Keys), filter: null, snapshot, ct), ct);
         return new ShardCheck(shard, at, rows);
-    }
-
-    private async ValueTask<ShardCheck> ReadStoredAsync(CollectionRecord collection, VChannel shard, Column keys, CancellationToken ct)
-    {
-        var at = await streaming.SignalAsync(shard.PChannel, Timestamp.Zero, ct);
-        using var timeout = new CancellationTokenSource(options.ReadTimeout, time);
-        using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        try
-        {
-            var rows = await StoredKeys.ReadAsync(
-                files, view, collection.Id, at, stored => stored.FindLiveAsync(log, shard, keys, bounded.Token), bounded.Token);
-            return new ShardCheck(shard, at, rows);
-        }
-        catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
-        {
-            throw MiniMilvusException.Unavailable($"collection '{collection.Name}': its keys were not read within {options.ReadTimeout} "
-                + "(Proxy:ReadTimeout); try again, or load it", e);
-        }
     }
 
     /// <param name="Rows">Every row at that timestamp that can block the claim.</param>

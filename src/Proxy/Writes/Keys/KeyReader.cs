@@ -1,19 +1,52 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
+using MiniMilvus.Segments.Keys;
+using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Proxy.Writes;
 
-/// <summary>Reads all rows of given keys from the query nodes. An ordinary query hides the duplicates within a partition.</summary>
-internal sealed class KeyReader(Retriever retriever)
+/// <summary>Reads all rows of given keys. An ordinary query hides the duplicates within a partition.</summary>
+internal sealed class KeyReader(
+    Retriever retriever, IStreamingClient streaming, CatalogView view, IObjectStore files, ILogReader log, ProxyOptions options,
+    TimeProvider time)
 {
     private const int PageKeys = 16_384;
     private const long PageBytes = 16L << 20;
+
+    /// <summary>Whether the query nodes have the partition. If not, use <see cref="ReadStoredAsync"/>.</summary>
+    public static bool IsLoaded(CollectionRecord collection, PartitionId partition) =>
+        collection.IsLoaded && !collection.Partitions.Any(p => p.Id == partition.Whole && p.IsReleased);
+
+    /// <inheritdoc cref="StoredKeys.FindLiveAsync"/>
+    public async ValueTask<(List<KeyedRow> Rows, Timestamp At)> ReadStoredAsync(
+        CollectionRecord collection, VChannel shard, Column values, FieldSchema? version, CancellationToken ct)
+    {
+        var at = await streaming.SignalAsync(shard.PChannel, Timestamp.Zero, ct);
+        using var timeout = new CancellationTokenSource(options.ReadTimeout, time);
+        using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            var rows = await StoredKeys.ReadAsync(
+                files, view, collection.Id, at, stored => stored.FindLiveAsync(log, shard, values, version, bounded.Token), bounded.Token);
+            return (rows, at);
+        }
+        catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
+        {
+            throw MiniMilvusException.Unavailable($"collection '{collection.Name}': its keys were not read within {options.ReadTimeout} "
+                + "(Proxy:ReadTimeout); try again, or load it", e);
+        }
+    }
 
     /// <param name="partition">One, or <see cref="PartitionId.All"/>. The rows that a running import has written to it count too.</param>
     /// <param name="filter">If given, only the rows that pass it are returned.</param>

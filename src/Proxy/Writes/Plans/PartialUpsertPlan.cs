@@ -18,7 +18,7 @@ namespace MiniMilvus.Proxy.Writes;
 /// </summary>
 /// <param name="given">The columns of the request. Each key occurs once.</param>
 internal sealed class PartialUpsertPlan(
-    PlanServices services, string partitionName, ValidRows given, FieldOperations operations, KeyedRequest? keyed) : WritePlan
+    PlanServices services, string partitionName, ValidRows given, FieldOperations operations, KeyedRequest? keyed) : WritePlan, IRowPlan
 {
     private readonly RowMerger _merger = new(given, operations, services.Options);
 
@@ -27,6 +27,12 @@ internal sealed class PartialUpsertPlan(
 
     public override async ValueTask<ImmutableArray<ShardWrite>> PlanAsync(
         CollectionRecord collection, ImmutableArray<VChannel> shards, CancellationToken ct)
+    {
+        var draft = await DraftAsync(collection, shards, ct);
+        return await draft.PlanAsync(draft.Rows);
+    }
+
+    public async ValueTask<RowDraft> DraftAsync(CollectionRecord collection, ImmutableArray<VChannel> shards, CancellationToken ct)
     {
         Retriever.CheckLoaded(collection);
         var partition = Catalog.WrittenPartition(collection, partitionName);
@@ -41,7 +47,7 @@ internal sealed class PartialUpsertPlan(
             var latest = Catalog.Require(await services.Catalog.FreshAsync(ct), collection.Database, collection.Id);
             if (Catalog.WithParts(latest, partition).Except(Catalog.WithParts(collection, partition)).Any())
             {
-                return await PlanAsync(latest, shards, ct); // An import has ended, and may have brought these rows (S12).
+                return await DraftAsync(latest, shards, ct); // An import has ended, and may have brought these rows (S12).
             }
         }
 
@@ -49,10 +55,14 @@ internal sealed class PartialUpsertPlan(
         var checks = await RequireFreeAsync(collection, shards, partition, newRows, ct);
         var result = await AssignKeysAsync(collection, rows, newRows, ct);
         var merged = _merger.Merge(collection.Schema, rows, stored.Columns, places, Keys.Take(rows), ct);
-        return ImmutableArray.CreateRange(services.Router.RouteUpsert(collection, partition, oldKeys, merged), write => write with
+        return new RowDraft(merged, kept =>
         {
-            Condition = new AppendCondition(checks[write.Channel].Aggregate(stored.Snapshot, Timestamp.Earlier), Against.AllWrites),
-            Result = result,
+            var replaced = kept.Count == merged.Count ? oldKeys : kept.PrimaryKeyColumn;
+            return new(ImmutableArray.CreateRange(services.Router.RouteUpsert(collection, partition, replaced, kept), write => write with
+            {
+                Condition = new AppendCondition(checks[write.Channel].Aggregate(stored.Snapshot, Timestamp.Earlier), Against.AllWrites),
+                Result = result,
+            }));
         });
     }
 

@@ -12,7 +12,8 @@ namespace MiniMilvus.Proxy.Writes;
 /// <summary>What the plans of writes work with.</summary>
 internal sealed record PlanServices(
     Catalog Catalog, RowRouter Router, KeyGuard Guard, KeyGenerator Generator, FilterMatcher Matcher, ReadTimestampResolver Timestamps,
-    Retriever Retriever, IWriteClient Streaming, IStationSink Stations, ProxyOptions Options)
+    Retriever Retriever, DocumentReader Documents, Tombstones Tombstones, IWriteClient Streaming, IStationSink Stations,
+    ProxyOptions Options)
 {
     public void Emit(Station station, CollectionRecord collection, long rows)
     {

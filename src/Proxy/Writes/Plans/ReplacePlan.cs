@@ -53,19 +53,19 @@ internal sealed class ReplacePlan(
         var matches = await services.Matcher.MatchAsync(collection, selection, ct);
 
         // These checks follow the read, so whatever they miss conflicts with this round.
-        if (keyed is not null && shards.Any(keyed.HasReceipt) && await HasEndedAsync(collection, keyed, ct))
+        if (keyed is not null && shards.Any(keyed.HasReceipt) && await keyed.HasEndedAsync(services.Streaming, shards, ct))
         {
             return [];
         }
 
-        RequireNoImport(collection, partition);
+        RequireNoImport(services.Catalog, collection, partition);
         var upserts = write is null ? [] : await new UpsertPlan(services, write).PlanAsync(collection, shards, ct);
         var condition = new AppendCondition(matches.At, Against.PartialUpserts) { Filter = Footprints.Of(filter, partition) };
         return ImmutableArray.CreateRange(shards, shard => Combine(shard, matches.Deletes, upserts, condition));
     }
 
     /// <summary>A shard without changes gets an append without messages, because it must check the condition like the others.</summary>
-    private static ShardWrite Combine(
+    public static ShardWrite Combine(
         VChannel shard, ImmutableArray<ShardWrite> deletes, ImmutableArray<ShardWrite> upserts, AppendCondition condition)
     {
         var delete = deletes.FirstOrDefault(w => w.Channel == shard) ?? new ShardWrite(shard, [], 0);
@@ -73,6 +73,10 @@ internal sealed class ReplacePlan(
         if (upsert.Condition is { } keys)
         {
             condition = condition with { ReadAt = Timestamp.Earlier(condition.ReadAt, keys.ReadAt), Scope = keys.Scope };
+            if (keys.Against == Against.AllWrites)
+            {
+                condition = condition with { Against = Against.AllWrites };
+            }
         }
 
         return upsert with
@@ -122,28 +126,14 @@ internal sealed class ReplacePlan(
     }
 
     /// <summary>The rows of a job are hidden or not yet read, so an old version among them would survive (S22).</summary>
-    private void RequireNoImport(CollectionRecord collection, PartitionId partition)
+    public static void RequireNoImport(Catalog catalog, CollectionRecord collection, PartitionId partition)
     {
         var name = collection.Partitions.First(p => p.Id == partition).Name;
-        var jobs = services.Catalog.Current.Imports.Values;
+        var jobs = catalog.Current.Imports.Values;
         if (jobs.FirstOrDefault(job => job.Collection == collection.Id && job.Partition == name && !job.HasEnded) is { } running)
         {
-            throw MiniMilvusException.Unavailable(ErrorReason.RateLimited, $"upsert: import job {running.Id} is writing to partition "
-                + $"'{name}', and may bring rows that pass the replace filter; repeat the request when the job has ended");
+            throw MiniMilvusException.Unavailable(ErrorReason.RateLimited, $"import job {running.Id} is writing to partition "
+                + $"'{name}', and may bring an old version of the document; repeat the request when the job has ended");
         }
-    }
-
-    /// <summary>Whether another attempt has written the last shard. If so, this collects the receipts that the reply needs.</summary>
-    private async ValueTask<bool> HasEndedAsync(CollectionRecord collection, KeyedRequest request, CancellationToken ct)
-    {
-        foreach (var shard in collection.Channels.Reverse())
-        {
-            if (!request.HasReceipt(shard) && await request.LookUpAsync(services.Streaming, shard, ct) is null)
-            {
-                return false;
-            }
-        }
-
-        return true;
     }
 }

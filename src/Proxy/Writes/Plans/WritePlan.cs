@@ -7,6 +7,9 @@ namespace MiniMilvus.Proxy.Writes;
 /// <summary>What one request writes. <see cref="WriteRunner"/> asks for it again in each round.</summary>
 internal abstract class WritePlan
 {
+    /// <summary>What the earlier rounds have applied.</summary>
+    public WriteProgress Progress { get; } = new();
+
     /// <summary>Whether the client must build its rows again if a field is added before any of them is written.</summary>
     public bool IsSchemaBound { get; init; }
 

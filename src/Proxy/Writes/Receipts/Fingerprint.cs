@@ -57,13 +57,14 @@ internal static partial class Fingerprint
     /// <summary>A parsed filter changes with fields, indexes and the time zone, unless it only lists primary keys.</summary>
     private static ulong Of(DeleteRequest request, CollectionRecord collection)
     {
+        var kind = request.HasVersion ? $"delete {request.Version}" : "delete";
         if (DeleteHandler.TryParse(request, collection) is { } filter
             && FilterExpression.TryGetPrimaryKeys(filter, collection.Schema) is not null)
         {
-            return Of(["delete", request.PartitionName, filter.ToText()]);
+            return Of([kind, request.PartitionName, filter.ToText()]);
         }
 
-        return Of(["delete", request.PartitionName], request.Expr, request.ExprTemplateValues, []);
+        return Of([kind, request.PartitionName], request.Expr, request.ExprTemplateValues, []);
     }
 
     private static ulong Of(string[] texts, string filter, IDictionary<string, TemplateValue> values, IEnumerable<IMessage> messages)

@@ -133,6 +133,20 @@ internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<u
         }
     }
 
+    /// <summary>Whether an attempt has written the last shard. If so, this collects the receipts that the reply needs.</summary>
+    public async ValueTask<bool> HasEndedAsync(IWriteClient streaming, ImmutableArray<VChannel> shards, CancellationToken ct)
+    {
+        foreach (var shard in shards.Reverse())
+        {
+            if (!HasReceipt(shard) && await LookUpAsync(streaming, shard, ct) is null)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>Whether the shard may have a receipt with another fingerprint.</summary>
     private static bool MayBeMismatch(MiniMilvusException e) => e is { Kind: ErrorKind.Invalid, Reason: ErrorReason.InvalidParameter };
 

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
@@ -98,7 +99,7 @@ internal sealed class WriteCall(
     {
         var (keys, rows) = KeysOf(collection, sent);
         var shardOfRow = keys is null ? attempt.Spread(rows, collection.Channels.Length) : RepeatableIds.ShardsOf(collection, keys);
-        var withRows = shardOfRow.Length == 0 || IsReplacement
+        var withRows = shardOfRow.Length == 0 || IsReplacement || DocumentRule.Of(collection) is { Name.IsPrimaryKey: false }
             ? collection.Channels
             : [.. shardOfRow.Distinct().Select(s => collection.Channels[s])];
         if (!(key!.IsGenerated ? withRows : collection.Channels).All(attempt.HasReceipt))
@@ -106,10 +107,22 @@ internal sealed class WriteCall(
             return (withRows.Any(attempt.HasReceipt), null);
         }
 
-        return (true, sent is DeleteRequest
-            ? DeleteHandler.Result(collection, keys?.Count ?? attempt.Results.Sum(DeletePlan.DecodeRows), attempt.Tick)
-            : InsertHandler.Result(
-                RepeatableIds.Restore(attempt, collection, shardOfRow, keys), attempt.Tick, sent is UpsertRequest, attempt.Deleted));
+        if (sent is DeleteRequest)
+        {
+            return (true, DeleteHandler.Result(collection, keys?.Count ?? attempt.Results.Sum(DeletePlan.DecodeRows), attempt.Tick));
+        }
+
+        var result = InsertHandler.Result(
+            RepeatableIds.Restore(attempt, collection, shardOfRow, keys), attempt.Tick, sent is UpsertRequest, attempt.Deleted);
+        if (DocumentRule.Of(collection) is not null && !IsReplacement)
+        {
+            // A request that skipped all of its rows has empty receipts.
+            var counts = attempt.Results.Select(VersionedPlan.Decode).OfType<(int Skipped, int Deleted)>().ToList();
+            result.DeleteCnt = counts.Sum(count => count.Deleted);
+            DocumentVersions.SetSkipped(result, counts.Count == 0 ? rows : counts.Max(count => count.Skipped));
+        }
+
+        return (true, result);
     }
 
     /// <summary>The primary keys in a request, if any, and the number of rows that it sends.</summary>
@@ -117,7 +130,8 @@ internal sealed class WriteCall(
     {
         if (sent is DeleteRequest delete)
         {
-            return (DeleteHandler.TryParse(delete, collection) is { } filter ? DeleteHandler.KeysOf(collection, filter) : null, 0);
+            var filter = delete.HasVersion ? null : DeleteHandler.TryParse(delete, collection);
+            return (filter is null ? null : DeleteHandler.KeysOf(collection, filter), 0);
         }
 
         var (columns, rows) = sent is InsertRequest insert
