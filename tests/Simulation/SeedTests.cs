@@ -76,6 +76,11 @@ public sealed class SeedTests(ITestOutputHelper output)
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Keys_name_one_row_and_documents_keep_one_version() => Run("keys", 2);
 
+    /// <summary>S24.</summary>
+    [Fact]
+    [Trait("Speed", "Slow"), Trait("Slices", "All")]
+    public void Shuffled_split_and_repeated_events_leave_the_highest_version() => Run("versions", 2);
+
     [Fact]
     [Trait("Speed", "Slow")]
     public void World_that_does_not_end_is_stopped_with_a_message()

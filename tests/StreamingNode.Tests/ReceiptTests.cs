@@ -77,6 +77,27 @@ public sealed class ReceiptTests : IAsyncLifetime
         Assert.Equal(2, await _objects.ListAsync(s_prefix, default).CountAsync());
     }
 
+    /// <summary>S24.</summary>
+    [Fact]
+    public async Task Highest_tombstone_survives_truncation_until_it_is_lifted_or_its_window_ends()
+    {
+        await WriteAsync(new(Document: 1, Version: 5), new(Document: 2, Version: 5));
+        await TruncateAsync();
+        await FailOverAsync();
+        Assert.Equal([new(1, 5), new(2, 5)], await FindAsync());
+
+        _world.Coordinator.Advance(_world.Options.IdempotencyWindow - TimeSpan.FromSeconds(1));
+        await WriteAsync(new(1, 4), new(1, 4) { IsLifted = true }, new(3, 9), new(3, 9) { IsLifted = true });
+        _world.Coordinator.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal([new(1, 5)], await FindAsync());
+        _world.Coordinator.Advance(_world.Options.IdempotencyWindow);
+        Assert.Empty(await FindAsync());
+
+        Task WriteAsync(params Tombstone[] tombstones) => AppendAsync(new(Tombstone.ToReceipt(tombstones)) { IsOriginal = true }, []);
+
+        async Task<List<Tombstone>> FindAsync() => [.. await _owner.FindTombstonesAsync([1, 2, 3], default)];
+    }
+
     [Fact]
     public async Task Key_below_a_recovery_checkpoint_is_known_to_the_next_owner()
     {

@@ -51,6 +51,38 @@ public sealed class DocumentVersionTests(SubscriptionServer server) : IClassFixt
     }
 
     [Fact]
+    public async Task Subscriber_gets_a_higher_version_as_one_change_and_nothing_of_a_lower_one()
+    {
+        var rows = await CreateAsync(new(server, "followed") { Shards = 1 });
+        AssertOk(await rows.UpsertAsync("1:a:1 2:a:1"));
+        using var stream = await server.FollowAsync(rows.Name);
+        AssertOk(await rows.UpsertAsync("1:a:3"));
+        AssertOk(await rows.UpsertAsync("2:a:2"));
+        AssertOk(await DeleteAsync(rows, "a", 2));
+        AssertOk(await DeleteAsync(rows, "a", 3));
+
+        var events = await stream.UntilAsync(await server.NowAsync());
+        Assert.Equal(["delete 2", "insert 1=3", "delete 1"], EventReader.Lines(events));
+        Assert.Equal(events[0].Timestamp, events[1].Timestamp);
+    }
+
+    [Fact]
+    public async Task Fork_keeps_the_rule_and_a_truncation_forgets_all_versions()
+    {
+        var rows = await CreateAsync(new(server, "origin"));
+        AssertOk(await rows.UpsertAsync("1:a:5 2:a:5"));
+        AssertOk(await DeleteAsync(rows, "b", 5));
+        await server.ForkAsync(rows.Name, "forked");
+        var fork = new KeyedCollection(server, "forked");
+        Assert.Equal((1, 0), CountsOf(await fork.UpsertAsync("3:a:4")));
+        Assert.Equal((0, 2), CountsOf(await fork.UpsertAsync("3:a:6")));
+
+        AssertOk(await rows.AskAsync("collections/truncate", new { }));
+        AssertOk(await rows.UpsertAsync("3:a:1 4:b:1"));
+        Assert.Equal(("3:a:1 4:b:1", "3:a:6"), (await rows.RowsAsync(), await fork.RowsAsync()));
+    }
+
+    [Fact]
     public async Task Without_a_document_field_each_key_has_its_own_version()
     {
         var rows = await new KeyedCollection(server, "keys") { KeyType = "VarChar" }.CreateAsync();

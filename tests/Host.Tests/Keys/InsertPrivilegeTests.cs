@@ -68,6 +68,23 @@ public sealed class InsertPrivilegeTests : IAsyncLifetime
         Assert.Equal("", await _server.ErrorAsync(Ann, "entities/insert", new { collectionName = "generated", data }));
     }
 
+    [Fact]
+    public async Task Higher_version_needs_the_privilege_to_remove_rows_but_a_lower_one_is_skipped()
+    {
+        var rows = await new KeyedCollection(_server, "versions").CreateAsync();
+        await rows.SetAsync(Contracts.DocumentVersions.VersionProperty, "v");
+        await rows.SetAsync(Contracts.DocumentVersions.DocumentProperty, "owner");
+
+        Assert.Equal("", await InsertRowsAsync("1:a:5"));
+        Assert.Equal("", await InsertRowsAsync("1:a:4 2:a:5"));
+        Assert.Contains(Remedy, await InsertRowsAsync("3:a:6"), StringComparison.Ordinal);
+        Assert.Contains(Remedy, await InsertRowsAsync("1:a:6 2:a:6"), StringComparison.Ordinal);
+        Assert.Equal("1:a:5 2:a:5", await rows.RowsAsync());
+
+        Task<string> InsertRowsAsync(string text) =>
+            _server.ErrorAsync(Ann, "entities/insert", new { collectionName = rows.Name, data = rows.Parse(text) });
+    }
+
     private async Task EnterAsync(string state)
     {
         switch (state)

@@ -45,10 +45,12 @@ internal static class Scenarios
         ["iterators"] = new(IteratorRun.Run, From(4, IteratorRun.LeftSnapshot, IteratorRun.IndexReplaced, Happened.SegmentEvicted)),
         ["updates"] = new(PartialUpsertRun.Run),
         ["keys"] = new(KeyRun.Run, KeyRun.Required),
+        ["versions"] = new(VersionRun.Run, VersionRun.Required),
     };
 
     /// <summary>The scenarios that take turns in <c>fresh</c>.</summary>
-    public static readonly string[] Fresh = ["range", "backups", "moves", "range", "rot", "keys", "rot-files", "log-rot", "survivors"];
+    public static readonly string[] Fresh =
+        ["range", "backups", "moves", "range", "rot", "keys", "versions", "rot-files", "log-rot", "survivors"];
 
     private static Func<int, IReadOnlyList<string>> From(int seedsMin, params string[] events) => seeds => seeds < seedsMin ? [] : events;
 
