@@ -126,7 +126,7 @@ internal sealed class ImportJob(
             var chunk = await RowSources.ReadAsync(source, rows, ct);
             if (chunk is not null)
             {
-                chunkBytes = Math.Max(chunkBytes, RowMemory.Of(collection.Schema, chunk.Columns, (uint)chunk.Rows));
+                chunkBytes = Math.Max(chunkBytes, RowMemory.Of(collection, chunk.Columns, (uint)chunk.Rows));
                 await ReserveAsync(source);
             }
 

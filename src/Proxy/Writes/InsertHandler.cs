@@ -44,7 +44,7 @@ internal sealed class InsertHandler(
     {
         services.Emit(Station.InsertHandler, collection, request.NumRows);
         var keyRule = KeyRuleOf(collection, request);
-        await room.Current.ReserveAsync(RowMemory.Of(collection.Schema, request.FieldsData, request.NumRows), presentBytes: 0, ct);
+        await room.Current.ReserveAsync(RowMemory.Of(collection, request.FieldsData, request.NumRows), presentBytes: 0, ct);
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         services.Emit(Station.RowValidator, collection, rows.Count);
         await services.Generator.ReserveAsync(collection, rows.Keys, ct);
@@ -84,7 +84,7 @@ internal sealed class InsertHandler(
         CollectionRecord collection, InsertRequest request, bool mayReplace, CancellationToken ct)
     {
         var keyRule = KeyRuleOf(collection, request);
-        await room.Current.ReserveAsync(RowMemory.Of(collection.Schema, request.FieldsData, request.NumRows), presentBytes: 0, ct);
+        await room.Current.ReserveAsync(RowMemory.Of(collection, request.FieldsData, request.NumRows), presentBytes: 0, ct);
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         var keys = rows.Keys ?? throw MiniMilvusException.Invalid("dry run: expected the primary keys of the rows, found none");
         var isNewPartition = request.PartitionName.Length > 0 && collection.Partitions.All(p => p.Name != request.PartitionName);
@@ -125,7 +125,7 @@ internal sealed class InsertHandler(
         }
 
         var keyRule = filter is not null && collection.Schema.PrimaryKey.IsAutoId ? KeyRule.Either : KeyRule.Given;
-        await room.Current.ReserveAsync(RowMemory.Of(collection.Schema, request.FieldsData, request.NumRows), presentBytes: 0, ct);
+        await room.Current.ReserveAsync(RowMemory.Of(collection, request.FieldsData, request.NumRows), presentBytes: 0, ct);
         var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial, ct);
         services.Emit(Station.RowValidator, collection, rows.Count);
         if (DocumentRule.Of(collection) is { } rule)

@@ -75,6 +75,17 @@ public sealed class LimitRequests : IAsyncLifetime
 
     public Task<Status> InsertShortRowsAsync(int rows) => InsertAsync(rows, []);
 
+    /// <summary>The second insert must read and compare the rows of the first.</summary>
+    public Task<Status> InsertVersionsAsync(int rows) => WithCollectionAsync(async () =>
+    {
+        var properties = new Dictionary<string, string> { [DocumentVersions.VersionProperty] = "n" };
+        await Server.PostAsync("collections/alter_properties", new { collectionName = Written, properties });
+        var versions = new ScalarField { LongData = new() { Data = { new long[rows] } } };
+        var request = RowsOf(Written, first: 0, rows, new FieldData { FieldName = "n", Type = DataType.Int64, Scalars = versions });
+        await Client.InsertAsync(request);
+        return (await Client.InsertAsync(request)).Status;
+    }, new { fieldName = "n", dataType = "Int64" });
+
     public Task<Status> InsertArraysAsync(int rows)
     {
         var array = new ScalarField { LongData = new() { Data = { new long[4000] } } };

@@ -1,6 +1,6 @@
 using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Core.Catalog;
 using CoreField = MiniMilvus.Core.Schema.FieldSchema;
-using CoreSchema = MiniMilvus.Core.Schema.CollectionSchema;
 using CoreType = MiniMilvus.Core.Schema.DataType;
 
 namespace MiniMilvus.Proxy.Writes;
@@ -17,8 +17,13 @@ internal static class RowMemory
     /// <summary>A row's key in the checks for duplicates, in the delete that accompanies it, and in the response.</summary>
     private const int KeyBytes = 96;
 
-    public static long Of(CoreSchema schema, IEnumerable<FieldData> fields, uint rows)
+    /// <summary>With versions: a row's document in the tables of its plan, and the stored row that it is compared with.</summary>
+    private const int DocumentBytes = 768;
+
+    public static long Of(CollectionRecord collection, IEnumerable<FieldData> fields, uint rows)
     {
+        var schema = collection.Schema;
+        var rowBytes = KeyBytes + (DocumentRule.Of(collection) is null ? 0L : DocumentBytes);
         var bytes = rows * schema.Fields.Sum(FixedBytesOf);
         foreach (var data in fields)
         {
@@ -29,7 +34,7 @@ internal static class RowMemory
             }
         }
 
-        return (Copies * bytes) + ((long)KeyBytes * rows);
+        return (Copies * bytes) + (rowBytes * rows);
     }
 
     private static long FixedBytesOf(CoreField field) =>
