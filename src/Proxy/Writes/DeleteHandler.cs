@@ -71,14 +71,14 @@ internal sealed class DeleteHandler(
             await locks.WaitAsync(collection.Id, keys, ct);
         }
 
-        var done = await runner.RunAsync(collection, new DeletePlan(services, request.PartitionName, filter, keys), keyed, ct);
-        var tick = done.Tick == Timestamp.Zero ? (await oracle.AllocateTimestampsAsync(1, ct)).First : done.Tick;
-        if (keyed is not { IsRepeat: true })
+        if (keys is not null || collection.IsLoaded) // Otherwise the delete is rejected.
         {
-            metrics.Deleted(done.Rows);
-            await versioned.ForgetAsync(collection, request.PartitionName, filter, ct);
+            await versioned.ForgetAsync(collection, request.PartitionName, filter, keyed, ct);
         }
 
+        var done = await runner.RunAsync(collection, new DeletePlan(services, request.PartitionName, filter, keys), keyed, ct);
+        var tick = done.Tick == Timestamp.Zero ? (await oracle.AllocateTimestampsAsync(1, ct)).First : done.Tick;
+        metrics.Deleted(keyed is { IsRepeat: true } ? 0 : done.Rows);
         return Result(collection, done.Rows, tick);
     }
 }

@@ -148,6 +148,13 @@ public sealed class DocumentVersionTests(SubscriptionServer server) : IClassFixt
         AssertOk(await rows.DeleteAsync("v == 6"));
         AssertOk(await rows.UpsertAsync("1:a:1 2:b:1 3:c:1"));
         Assert.Equal("1:a:1 2:b:1 3:c:1", await rows.RowsAsync());
+
+        // A repeat forgets nothing.
+        var plain = new { filter = "owner == 'a'" };
+        AssertOk(await rows.AskAsync("entities/delete", plain, key: "plain"));
+        AssertOk(await DeleteAsync(rows, "a", 7));
+        AssertOk(await rows.AskAsync("entities/delete", plain, key: "plain"));
+        Assert.Equal((1, 0), CountsOf(await rows.UpsertAsync("1:a:7")));
     }
 
     [Fact]

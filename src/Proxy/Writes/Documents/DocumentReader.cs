@@ -8,7 +8,6 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
 
@@ -65,7 +64,7 @@ internal sealed class DocumentReader(
         FieldSchema?[] fields = [collection.Schema.PrimaryKey, rule.Name, rule.Version, rule.Tenant];
         var request = Retriever.RequestFor(collection) with
         {
-            Partitions = [.. Catalog.WithParts(collection, partition).Append(partition).Distinct()],
+            Partitions = KeyReader.PartsOf(collection, partition),
             Where = ReadFilter.Of(FilterOf(rule, documents)),
             OutputFields = [.. fields.OfType<FieldSchema>().Select(field => field.Id).Distinct()],
             Limit = options.UnlimitedRowsMax + 1L,

@@ -45,7 +45,7 @@ internal sealed class VersionedWriter(PlanServices services, WriteRunner runner,
         }
 
         var partition = Catalog.WrittenPartition(collection, request.PartitionName);
-        if (keyed is not { MayBeRepeat: true } || !await keyed.HasEndedAsync(services.Streaming, collection.Channels, ct))
+        if (!await HasEndedAsync(collection, keyed, ct))
         {
             var tombstones = documents.Select(document => new Tombstone(Tombstones.HashOf(collection, partition, document), version));
             await services.Tombstones.WriteAsync(collection, tombstones, user, ct);
@@ -56,10 +56,11 @@ internal sealed class VersionedWriter(PlanServices services, WriteRunner runner,
         return DeleteHandler.Result(collection, plan.Progress.Deleted, tick);
     }
 
-    /// <summary>After a plain delete: the documents that it names can be loaded again at any version.</summary>
-    public async Task ForgetAsync(CollectionRecord collection, string partitionName, FilterExpression filter, CancellationToken ct)
+    /// <summary>Lets the documents of a plain delete be loaded again. It precedes the delete, so that a receipt stands for both.</summary>
+    public async Task ForgetAsync(
+        CollectionRecord collection, string partitionName, FilterExpression filter, KeyedRequest? keyed, CancellationToken ct)
     {
-        if (DocumentRule.Of(collection)?.NamedBy(filter) is not { } documents)
+        if (DocumentRule.Of(collection)?.NamedBy(filter) is not { } documents || await HasEndedAsync(collection, keyed, ct))
         {
             return;
         }
@@ -70,6 +71,9 @@ internal sealed class VersionedWriter(PlanServices services, WriteRunner runner,
             await services.Tombstones.LiftAsync(collection, await services.Tombstones.FindAsync(collection, hashes, ct), ct);
         }
     }
+
+    private async ValueTask<bool> HasEndedAsync(CollectionRecord collection, KeyedRequest? keyed, CancellationToken ct) =>
+        keyed is { MayBeRepeat: true } && await keyed.HasEndedAsync(services.Streaming, collection.Channels, ct);
 
     private async ValueTask<Timestamp> RunAsync(CollectionRecord collection, VersionedPlan plan, KeyedRequest? keyed, CancellationToken ct)
     {

@@ -28,6 +28,10 @@ internal sealed class KeyReader(
     public static bool IsLoaded(CollectionRecord collection, PartitionId partition) =>
         collection.IsLoaded && !collection.Partitions.Any(p => p.Id == partition.Whole && p.IsReleased);
 
+    /// <summary>It includes the parts of running imports, which may have ended since the record was read.</summary>
+    public static ImmutableArray<PartitionId> PartsOf(CollectionRecord collection, PartitionId partition) =>
+        [.. collection.Partitions.Where(p => p.State is DdlState.Created or DdlState.Importing).Select(p => p.Id).Where(partition.Covers)];
+
     /// <inheritdoc cref="StoredKeys.FindLiveAsync"/>
     public async ValueTask<(List<KeyedRow> Rows, Timestamp At)> ReadStoredAsync(
         CollectionRecord collection, VChannel shard, Column values, FieldSchema? version, CancellationToken ct)
@@ -56,10 +60,9 @@ internal sealed class KeyReader(
     {
         var rows = new List<KeyedRow>();
         var (keyField, tenantField) = (collection.Schema.PrimaryKey, collection.Schema.PartitionKey);
-        var covered = collection.Partitions.Where(p => p.State is DdlState.Created or DdlState.Importing && partition.Covers(p.Id));
         var request = Retriever.RequestFor(collection) with
         {
-            Partitions = [.. covered.Select(p => p.Id)],
+            Partitions = PartsOf(collection, partition),
             OutputFields = tenantField is null ? [keyField.Id, RowId.PartitionField] : [keyField.Id, RowId.PartitionField, tenantField.Id],
             PageBytes = PageBytes,
         };
