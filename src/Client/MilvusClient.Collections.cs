@@ -34,6 +34,7 @@ public sealed partial class MilvusClient
             Schema = schema.ToWire(collectionName).ToByteString(),
             ShardsNum = shardsNum,
             ConsistencyLevel = (Contracts.Wire.Common.ConsistencyLevel)consistencyLevel,
+            Properties = { schema.PropertiesToWire() },
         };
         await Service.CreateCollectionAsync(request, Options(cancellationToken)).ConfigureAwait(false);
         return GetCollection(collectionName);

@@ -9,6 +9,12 @@ public sealed class DeleteParameters
     /// <inheritdoc cref="InsertParameters.IdempotencyKey"/>
     public string? IdempotencyKey { get; set; }
 
+    /// <summary>
+    /// Deletes the documents that the filter names, unless they have a higher version. Writes of this version or a lower one are then
+    /// skipped for as long as the server remembers idempotency keys. Null deletes any version, and forgets it. Milvus ignores this.
+    /// </summary>
+    public DocumentVersion? Version { get; set; }
+
     /// <summary>Values for the placeholders in the filter, such as <c>{ids}</c>.</summary>
     public IDictionary<string, object> FilterTemplates { get; init; } = new Dictionary<string, object>(StringComparer.Ordinal);
 }

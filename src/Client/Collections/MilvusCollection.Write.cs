@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using MiniMilvus.Contracts;
@@ -86,6 +87,11 @@ public sealed partial class MilvusCollection
         ArgumentNullException.ThrowIfNull(parameters);
         var request = new DeleteRequest { CollectionName = Name, Expr = expression, PartitionName = parameters.PartitionName ?? "" };
         request.ExprTemplateValues.AddTemplates(parameters.FilterTemplates);
+        if (parameters.Version is { } version)
+        {
+            request.Version = TextOf(version);
+        }
+
         return WriteAsync(_client.Service.DeleteAsync(request, WriteOptions(parameters.IdempotencyKey, cancellationToken)));
     }
 
@@ -139,6 +145,13 @@ public sealed partial class MilvusCollection
 
         return options.WithHeaders([.. options.Headers ?? Metadata.Empty, new Metadata.Entry(IdempotencyHeaders.Key, idempotencyKey)]);
     }
+
+    private static string TextOf(DocumentVersion version) => version switch
+    {
+        long number => number.ToString(CultureInfo.InvariantCulture),
+        DateTimeOffset time => time.ToString("O", CultureInfo.InvariantCulture),
+        null => throw new ArgumentException("Version: expected a number or a time, found neither."),
+    };
 
     private static uint RowCount(IReadOnlyList<FieldData> data)
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 
 namespace MiniMilvus.Client;
@@ -53,6 +54,23 @@ public sealed partial class MilvusCollection
         ArgumentNullException.ThrowIfNull(properties);
         var request = new AlterCollectionRequest { CollectionName = Name };
         request.Properties.AddRange(properties.Select(p => new Contracts.Wire.Common.KeyValuePair { Key = p.Key, Value = p.Value }));
+        return _client.Service.AlterCollectionAsync(request, _client.Options(cancellationToken)).ResponseAsync;
+    }
+
+    /// <summary>
+    /// Sets <see cref="CollectionSchema.VersionField"/> and <see cref="CollectionSchema.DocumentField"/> of an existing collection. This
+    /// changes no stored row. Without a document field, each key is a document.
+    /// </summary>
+    public Task DeclareVersionsAsync(string versionField, string? documentField = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(versionField);
+        var declared = new CollectionSchema { VersionField = versionField, DocumentField = documentField };
+        var request = new AlterCollectionRequest { CollectionName = Name, Properties = { declared.PropertiesToWire() } };
+        if (documentField is null)
+        {
+            request.DeleteKeys.Add(DocumentVersions.DocumentProperty);
+        }
+
         return _client.Service.AlterCollectionAsync(request, _client.Options(cancellationToken)).ResponseAsync;
     }
 

@@ -1,3 +1,4 @@
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 
 namespace MiniMilvus.Client;
@@ -12,6 +13,8 @@ public sealed class MilvusCollectionDescription
         (ShardsNum, ConsistencyLevel) = (wire.ShardsNum, (ConsistencyLevel)wire.ConsistencyLevel);
         Aliases = wire.Aliases;
         Properties = wire.Properties.ToDictionary(p => p.Key, p => p.Value, StringComparer.Ordinal);
+        Schema.VersionField = Properties.GetValueOrDefault(DocumentVersions.VersionProperty);
+        Schema.DocumentField = Properties.GetValueOrDefault(DocumentVersions.DocumentProperty);
     }
 
     /// <summary>The real name, also when described by an alias.</summary>

@@ -1,3 +1,4 @@
+using MiniMilvus.Contracts;
 using Wire = MiniMilvus.Contracts.Wire.Schema;
 
 namespace MiniMilvus.Client;
@@ -11,6 +12,7 @@ public sealed class MutationResult
         Acknowledged = wire.Acknowledged;
         (InsertCount, DeleteCount, UpsertCount, Timestamp) = (wire.InsertCnt, wire.DeleteCnt, wire.UpsertCnt, wire.Timestamp);
         (SuccessIndex, ErrorIndex) = (wire.SuccIndex, wire.ErrIndex);
+        SkipCount = DocumentVersions.SkippedIn(wire);
     }
 
     /// <summary>The keys of the rows, in row order.</summary>
@@ -27,6 +29,11 @@ public sealed class MutationResult
     public long DeleteCount { get; }
     /// <summary>Rows upserted.</summary>
     public long UpsertCount { get; }
+    /// <summary>
+    /// Rows that were not written, because their document has a higher version or was deleted. <see cref="Ids"/>,
+    /// <see cref="InsertCount"/> and <see cref="UpsertCount"/> include them.
+    /// </summary>
+    public long SkipCount { get; }
     /// <summary>The hybrid timestamp of the write; a read that guarantees it sees the write.</summary>
     public ulong Timestamp { get; }
 }

@@ -1,3 +1,4 @@
+using MiniMilvus.Contracts;
 using Wire = MiniMilvus.Contracts.Wire.Schema;
 
 namespace MiniMilvus.Client;
@@ -15,6 +16,27 @@ public sealed class CollectionSchema
     public IList<FunctionSchema> Functions { get; init; } = [];
     /// <summary>Whether undeclared fields are kept (in <c>$meta</c>).</summary>
     public bool EnableDynamicFields { get; set; }
+    /// <summary>
+    /// An Int64 or Timestamptz field. A document has the rows of the highest version that was written; lower versions are skipped. The
+    /// server stores this as a property of the collection, so the schema of a <see cref="ChangeEvent"/> omits it.
+    /// </summary>
+    public string? VersionField { get; set; }
+    /// <summary>The field that groups rows into documents. It needs <see cref="VersionField"/>. If null, each key is one.</summary>
+    public string? DocumentField { get; set; }
+
+    /// <summary>The parts of the schema that the protocol sends as properties of the collection.</summary>
+    internal IEnumerable<Contracts.Wire.Common.KeyValuePair> PropertiesToWire()
+    {
+        if (VersionField is not null)
+        {
+            yield return new() { Key = DocumentVersions.VersionProperty, Value = VersionField };
+        }
+
+        if (DocumentField is not null)
+        {
+            yield return new() { Key = DocumentVersions.DocumentProperty, Value = DocumentField };
+        }
+    }
 
     internal Wire.CollectionSchema ToWire(string name)
     {
