@@ -14,6 +14,8 @@ public sealed class RealServer : IAsyncLifetime
 
     public Uri Endpoint => new($"http://{_server.GrpcAddress}");
 
+    public string ImportFolder => Path.Combine(_folder.Path, "import");
+
     public MilvusClient Client { get; private set; } = null!;
 
     public async ValueTask InitializeAsync()
