@@ -117,11 +117,10 @@ public sealed class RestoreTarget(CallInvoker invoker, string address, string da
             request.FieldsData.AddPart(column.ToInsert(field), field);
         }
 
-        return await InsertAsync(request, ct);
+        return new Timestamp((await InsertAsync(request, ct)).Timestamp);
     }
 
-    internal async Task<Timestamp> InsertAsync(InsertRequest request, CancellationToken ct) =>
-        new((await SendAsync(request, request.NumRows, ct)).Timestamp);
+    internal Task<MutationResult> InsertAsync(InsertRequest request, CancellationToken ct) => SendAsync(request, request.NumRows, ct);
 
     /// <summary>Marks the insert as a dry run, and returns the number of rows that it would replace.</summary>
     internal async Task<long> CheckAsync(InsertRequest request, CancellationToken ct)

@@ -45,6 +45,8 @@ internal sealed class ImportTarget
 
     public Core.Schema.FieldSchema Key => _collection.Schema.PrimaryKey;
 
+    public bool HasVersions => _collection.Properties.ContainsKey(DocumentVersions.VersionProperty);
+
     /// <summary>The partition of each row, or "" if it names none.</summary>
     public static string[] PartitionsOf(RowChunk chunk)
     {
@@ -57,6 +59,8 @@ internal sealed class ImportTarget
     /// <summary>Throws Invalid for a value that its field does not accept.</summary>
     public ValidRows Check(RowChunk chunk, CancellationToken ct) =>
         _validator.Validate(_collection, FieldsOf(chunk), (uint)chunk.Rows, KeyRule.Given, isPartial: true, ct);
+
+    public RowVersion[] VersionsOf(ValidRows rows) => RowVersion.Of(_collection, rows);
 
     /// <summary>One request for each partition of the chunk, with the positions of its rows in the chunk.</summary>
     public List<(InsertRequest Request, int[] Rows)> Split(RowChunk chunk, CancellationToken ct)

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
@@ -7,6 +8,7 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Import.Formats;
 using MiniMilvus.Maintenance.Backups;
 using MiniMilvus.Maintenance.Commands;
+using MiniMilvus.Proxy.Writes;
 
 namespace MiniMilvus.Maintenance.Import;
 
@@ -25,8 +27,10 @@ internal sealed class ImportVerb(
     private readonly SortedSet<string> _skipped = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _unfilled = new(StringComparer.Ordinal);
     private long _checked;
-    private long _written;
+    private long _sent;
+    private long _stale;
     private long _replaced;
+    private long _removed;
 
     private bool HasGeneratedKeys => _keys.Any(keys => keys.HasGenerated);
 
@@ -44,18 +48,16 @@ internal sealed class ImportVerb(
         catch (Exception e)
         {
             progress.Erase();
-            var done = _written > 0 ? FormattableString.Invariant($" after {_written} of {_checked} rows") : "";
+            var done = _sent > 0 ? FormattableString.Invariant($" after {_sent} of {_checked} rows") : "";
             await errors.WriteLineAsync($"minimilvus: the import stopped{done}; {(isWriting ? AdviceFor(e) : "nothing was written")}");
             throw;
         }
 
         progress.Erase();
-        await output.WriteLineAsync(FormattableString.Invariant($"imported {_written} rows into collection '{target.Name}'"));
-        if (_replaced > 0)
-        {
-            await output.WriteLineAsync(FormattableString.Invariant($"replaced {_replaced} rows that had the same keys"));
-        }
-
+        await output.WriteLineAsync(FormattableString.Invariant($"imported {_sent - _stale} rows into collection '{target.Name}'"));
+        await CountAsync("skipped", _stale, "of outdated versions");
+        await CountAsync("replaced", _replaced, "that had the same keys");
+        await CountAsync("removed", _removed, "that newer versions no longer have");
         if (HasGeneratedKeys)
         {
             await output.WriteLineAsync("derived keys from each file's name and content: an edited file would be imported as new rows");
@@ -112,7 +114,9 @@ internal sealed class ImportVerb(
 
         if (keys.Find(ct) is var (key, first, second))
         {
-            throw MiniMilvusException.Invalid($"expected each primary key ('{target.Key.Name}') once, found {key} in {Describe(first)} "
+            var expected = target.HasVersions ? "in one document, and once per version" : "once";
+            throw MiniMilvusException.Invalid(
+                $"expected each primary key ('{target.Key.Name}') {expected}, found {key} in {Describe(first)} "
                 + $"and in {Describe(second)}; to let one file update the rows of another, import them with separate commands");
         }
     }
@@ -120,10 +124,10 @@ internal sealed class ImportVerb(
     /// <param name="before">The row that precedes the chunk.</param>
     private void Check(RowChunk chunk, RowPlace before, RepeatedKeys keys, CancellationToken ct)
     {
-        Column column;
+        ValidRows rows;
         try
         {
-            column = target.Check(chunk, ct).Keys!;
+            rows = target.Check(chunk, ct);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
         {
@@ -131,9 +135,10 @@ internal sealed class ImportVerb(
         }
 
         var partitions = ImportTarget.PartitionsOf(chunk);
+        var versions = target.VersionsOf(rows);
         for (var row = 0; row < chunk.Rows; row++)
         {
-            keys.Add(partitions[row], RowBatch.KeyOf(column, row), before with { Row = before.Row + row + 1 });
+            keys.Add(partitions[row], RowBatch.KeyOf(rows.Keys!, row), versions[row], before with { Row = before.Row + row + 1 });
         }
 
         _partitions.UnionWith(partitions.Distinct());
@@ -162,17 +167,23 @@ internal sealed class ImportVerb(
             await ForEachChunkAsync(group, (chunk, firstRow) => SendAsync(chunk, firstRow, request => InsertAsync(request, ct), ct), ct);
         }
 
-        if (_written != _checked)
+        if (_sent != _checked)
         {
-            throw MiniMilvusException.Invalid($"the files changed during the import: expected {_checked} rows, found {_written}");
+            throw MiniMilvusException.Invalid($"the files changed during the import: expected {_checked} rows, found {_sent}");
         }
     }
 
     private async Task InsertAsync(InsertRequest request, CancellationToken ct)
     {
-        await server.InsertAsync(request, ct);
-        _written += request.NumRows;
-        progress.Show($"imported {_written:N0} of {_checked:N0} rows");
+        var result = await server.InsertAsync(request, ct);
+        _sent += request.NumRows;
+        _stale += DocumentVersions.SkippedIn(result);
+        if (DocumentVersions.CountsSkipped(result))
+        {
+            _removed += result.DeleteCnt;
+        }
+
+        progress.Show($"sent {_sent:N0} of {_checked:N0} rows");
     }
 
     /// <summary>Sends a request for each partition. The server counts the rows of a request, and the user those of the file.</summary>
@@ -234,6 +245,14 @@ internal sealed class ImportVerb(
         {
             yield return (await _keys[group].CompleteAsync(chunk, rows, ct), rows);
             rows += chunk.Rows;
+        }
+    }
+
+    private async Task CountAsync(string verb, long rows, string description)
+    {
+        if (rows > 0)
+        {
+            await output.WriteLineAsync(FormattableString.Invariant($"{verb} {rows} rows {description}"));
         }
     }
 
