@@ -84,6 +84,44 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
         Assert.Contains("\"version\":3", await PostAsync("entities/search", Copy, Version + """, "data": [[1, 0]]"""));
     }
 
+    [Fact]
+    public async Task Collection_with_versions_keeps_its_rule_and_the_rows_that_precede_it()
+    {
+        await PostAsync("collections/create", "versioned", """, "dimension": 2, "params": {"shardsNum": 2}""");
+        foreach (var field in new[] { "doc", "version" })
+        {
+            await PostAsync("collections/fields/add", "versioned", $$"""
+                , "schema": {"fieldName": "{{field}}", "dataType": "Int64", "nullable": true, "defaultValue": 0}
+                """);
+        }
+
+        await WriteAsync("versioned", id: 1, doc: 1, version: 5);
+        await WriteAsync("versioned", id: 2, doc: 1, version: 4);
+        await PostAsync("collections/alter_properties", "versioned", """
+            , "properties": {"minimilvus.version_field": "version", "minimilvus.document_field": "doc"}
+            """);
+        await WriteAsync("versioned", id: 3, doc: 2, version: 1);
+        await WriteAsync("versioned", id: 4, doc: 2, version: 2);
+        await WriteAsync("versioned", id: 5, doc: 3, version: 1);
+        await PostAsync("entities/delete", "versioned", """, "filter": "doc == 3", "version": 2""");
+
+        await BackUpAsync("versioned");
+        // A rejected property makes the restore set the others one by one.
+        await EditBackupAsync(record => record with { Properties = record.Properties.Add("cipher.enabled", "true") });
+        await RestoreAsync();
+
+        Assert.Equal(await DefinitionAsync("versioned"), await DefinitionAsync(Copy));
+        await WriteAsync(Copy, id: 3, doc: 2, version: 1);
+        foreach (var name in new[] { "versioned", Copy })
+        {
+            var rows = await PostAsync("entities/query", name, """, "filter": "id > 0", "consistencyLevel": "Strong" """);
+            Assert.Equal([1, 2, 4], JsonElement.Parse(rows).EnumerateArray().Select(row => int.Parse($"{row.GetProperty("id")}")));
+        }
+
+        Task WriteAsync(string name, int id, int doc, int version) => PostAsync(
+            "entities/upsert", name, $$""", "data": [{"id": {{id}}, "vector": [1, 0], "doc": {{doc}}, "version": {{version}}}]""");
+    }
+
     /// <summary>Padded with the new field, these rows exceed the size of a request.</summary>
     [Fact]
     public async Task Many_small_rows_that_are_older_than_a_large_vector_field_are_restored()
@@ -108,16 +146,12 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
         await PostAsync("entities/insert", "old", """, "data": [{"id": 1, "vector": [1, 0], "color": "red"}]""");
         await PostAsync("indexes/create", "old", """, "indexParams": [{"fieldName": "color", "indexName": "color"}]""");
         await BackUpAsync("old");
-        var store = await LocalObjectStore.OpenAsync(new RealDisk(_folder.Path), "objects", default);
-        var manifest = (await BackupReader.OpenAsync(store, default)).Manifest;
-        var (record, index) = (manifest.Collection, manifest.Collection.Indexes[1]);
-        record = record with
+        await EditBackupAsync(record => record with
         {
             Properties = record.Properties.Add("cipher.enabled", "true").Add("consistency_level", "Eventually").Add("owner", "me"),
-            Indexes = record.Indexes.Replace(index, index with { Params = index.Params.Add("json_cast_type", "banana") }),
-        };
-        var changed = new ReadOnlySequence<byte>((manifest with { Collection = record }).Encode());
-        await store.PutAsync(BackupManifest.Key, changed, PutCondition.Always, default);
+            Indexes = record.Indexes.SetItem(
+                1, record.Indexes[1] with { Params = record.Indexes[1].Params.Add("json_cast_type", "banana") }),
+        });
 
         var notes = await RestoreAsync();
         Assert.All(["property 'cipher.enabled'", "property 'consistency_level'", "index 'color'"], what =>
@@ -147,6 +181,14 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
 
     private Task<int> BackUpAsync(string name) => BackupVerb.BackupAsync(new(new() { DataFolder = server.Folder }, TextWriter.Null),
         new BackupRequest("default", name, _folder.Path, null), default);
+
+    private async Task EditBackupAsync(Func<CollectionRecord, CollectionRecord> edit)
+    {
+        var store = await LocalObjectStore.OpenAsync(new RealDisk(_folder.Path), "objects", default);
+        var manifest = (await BackupReader.OpenAsync(store, default)).Manifest;
+        var changed = new ReadOnlySequence<byte>((manifest with { Collection = edit(manifest.Collection) }).Encode());
+        await store.PutAsync(BackupManifest.Key, changed, PutCondition.Always, default);
+    }
 
     private async Task<string> RestoreAsync(string? database = null)
     {

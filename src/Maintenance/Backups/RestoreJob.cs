@@ -1,4 +1,5 @@
 using System.Globalization;
+using MiniMilvus.Contracts;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
@@ -153,7 +154,9 @@ public sealed class RestoreJob(BackupReader backup, RestoreTarget target, string
         catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotSupported && !properties.IsEmpty)
         {
             await target.CreateAsync(staged, bare with { Properties = properties.Clear() }, keyProperties, shards, ct);
-            foreach (var key in properties.Keys)
+
+            // The document property needs the version property.
+            foreach (var key in properties.Keys.OrderBy(key => key == DocumentVersions.DocumentProperty))
             {
                 await RestorePropertyAsync(staged, key, ct);
             }
