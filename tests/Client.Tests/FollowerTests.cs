@@ -3,6 +3,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using MiniMilvus.Follower;
+using static MiniMilvus.Client.Tests.DocumentVersionTests;
 using static MiniMilvus.Client.Tests.RealServer;
 
 namespace MiniMilvus.Client.Tests;
@@ -160,6 +161,33 @@ public sealed class FollowerTests(RealServer source, FollowerTests.SecondServer 
                 return null; // The follower is replacing the copy.
             }
         }
+    }
+
+    [Fact]
+    public async Task Copy_of_a_collection_with_versions_follows_its_events_and_does_not_apply_the_rule()
+    {
+        var collection = await source.CreateAsync(FieldSchema.Create<long>("doc"), FieldSchema.Create<long>("version"));
+        await collection.InsertAsync(Document(1, version: 5, 10));
+        await collection.InsertAsync(Document(1, version: 4, 11)); // The rule would skip this row.
+        await collection.DeclareVersionsAsync("version", "doc");
+        await FollowAsync(collection, new FollowerFaults(await NowAsync(collection)));
+
+        await collection.UpsertAsync(Document(2, version: 3, 20, 21, 22, 23));
+        await collection.UpsertAsync(Document(2, version: 5, 21));
+        await collection.UpsertAsync(Document(2, version: 4, 20, 21, 22));
+        await collection.UpsertAsync(Document(3, version: 9, 30, 31, 32));
+        await collection.DeleteAsync("doc == 3");
+        await collection.UpsertAsync(Document(3, version: 1, 33));
+        await collection.UpsertAsync(Document(4, version: 1, 40, 41));
+        await collection.DeleteAsync("doc == 4", new DeleteParameters { Version = 2 });
+        await collection.UpsertAsync(Document(4, version: 2, 42));
+        await FollowAsync(collection, new FollowerFaults(await NowAsync(collection)));
+
+        Assert.Equal(
+            ["_default 10 ", "_default 11 ", "_default 21 ", "_default 33 ", "_default: 4 rows"],
+            await ContentAsync(_target.Client, collection.Name));
+        Assert.Null((await _target.Client.GetCollection(collection.Name).DescribeAsync()).Schema.VersionField);
+        Assert.DoesNotContain("Starting again", _log.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
