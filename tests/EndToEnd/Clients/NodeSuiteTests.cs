@@ -13,6 +13,7 @@ public sealed partial class NodeSuiteTests
         ["fields.mjs"] = [],
         ["http.mjs"] = [],
         ["retries.mjs"] = [],
+        ["versions.mjs"] = [],
         ["structs.mjs"] = ["AddCollectionStructField is UNIMPLEMENTED"],
         ["badinput.mjs"] = ["GetReplicateConfiguration is UNIMPLEMENTED"],
         ["answers.mjs"] = ["GetReplicateConfiguration is UNIMPLEMENTED"],
