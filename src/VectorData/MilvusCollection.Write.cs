@@ -14,7 +14,7 @@ public partial class MilvusCollection<TKey, TRecord>
     }
 
     /// <summary>
-    /// Inserts or replaces records, and sets the keys that are 0 or an empty Guid. If several have the same key, the last one is stored.
+    /// Inserts or replaces records, and generates the keys that are unset. If several have the same key, the last one is stored.
     /// A large batch is sent in several requests, so a failure can leave a part of it written. Repeating the call is safe.
     /// </summary>
     public override async Task UpsertAsync(IEnumerable<TRecord> records, CancellationToken cancellationToken = default)
@@ -28,6 +28,7 @@ public partial class MilvusCollection<TKey, TRecord>
 
         // Before the embeddings are generated, which may cost money.
         await _remote.RunAsync("Upsert", _ => _setup.CheckSchemaOnceAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
+        await batch.ResolveZeroKeysAsync(_integerKeys, cancellationToken).ConfigureAwait(false);
         await batch.GenerateEmbeddingsAsync(cancellationToken).ConfigureAwait(false);
         await _remote.RunAsync(
             "Upsert", _ => _models.CheckWriteAsync("Upsert", batch.Models, batch.EmbeddedFields, cancellationToken), cancellationToken)

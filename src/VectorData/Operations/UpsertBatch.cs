@@ -68,6 +68,23 @@ internal sealed class UpsertBatch
     /// <summary>The models that the embeddings report.</summary>
     public HashSet<ModelUse> Models { get; } = [];
 
+    /// <summary>Keeps the key 0 of a record if it is real.</summary>
+    public async Task ResolveZeroKeysAsync(IntegerKeys keys, CancellationToken ct)
+    {
+        var property = _mapper.Model.KeyProperty;
+        var zeros = _withoutKey.FindAll(unset => property.GetValueAsObject(unset.Record) is not null);
+        if (zeros.Count == 0 || property.Has(Annotations.DeclaredGeneration))
+        {
+            return;
+        }
+
+        if (await keys.IsZeroRealAsync(zeros.Count, hasOtherKeys: _rows.Count > _withoutKey.Count, ct).ConfigureAwait(false))
+        {
+            zeros[0].Row.Scalars[0] = 0L;
+            _withoutKey.Remove(zeros[0]);
+        }
+    }
+
     public async Task GenerateEmbeddingsAsync(CancellationToken ct)
     {
         foreach (var (i, field) in _mapper.Vectors.Index().Where(v => v.Item.IsGenerated))
