@@ -40,7 +40,7 @@ public partial class MilvusCollection<TKey, TRecord> : VectorStoreCollection<TKe
         _options = options?.Copy() ?? new();
         _mapper = new RecordMapper(model);
         _remote = new RemoteCollection(client, name);
-        _models = new EmbeddingModels(client.GetCollection(StoredNames.OfCollection(name)), name, _mapper, client.Time);
+        _models = new EmbeddingModels(client.GetCollection(StoredNames.OfCollection(name)), _remote, _mapper, client.Time);
         _setup = new CollectionSetup(client, name, _mapper, _models, _options);
         _integerKeys = new IntegerKeys(_remote, _mapper, () => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
     }

@@ -91,7 +91,8 @@ public sealed class EmbeddingModelTests(Database db)
         await Assert.ThrowsAsync<VectorStoreException>(() => other.HybridSearchAsync("one", ["one"], 1).ToListAsync().AsTask());
         var error = await Assert.ThrowsAsync<VectorStoreException>(() => other.UpsertAsync(new Passage { Text = "two" }));
 
-        await db.Client.GetCollection(_name).AlterAsync(new Dictionary<string, string> { [error.Message.Split('\'')[^2]] = "" });
+        var quoted = error.Message.Split('\'');
+        await db.Client.GetCollection(_name).AlterAsync(new Dictionary<string, string> { [quoted[^4]] = quoted[^2] });
         await other.UpsertAsync(new Passage { Text = "four" });
         await Assert.ThrowsAsync<VectorStoreException>(() => first.UpsertAsync(new Passage { Text = "one" }));
 

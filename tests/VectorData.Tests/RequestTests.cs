@@ -129,6 +129,7 @@ public sealed class RequestTests : IDisposable
             """);
         _server.Replies.Enqueue(description);
         _server.Replies.Enqueue(description);
+        _server.Replies.Enqueue(new Wire.QueryResults { Status = new() });
         if (isDeniedByDatabase)
         {
             _server.Replies.Enqueue(new Contracts.Wire.Common.Status { Code = 9 });

@@ -31,9 +31,9 @@ internal sealed class CollectionSetup(
             await CreateAsync(ct).ConfigureAwait(false);
         }
 
-        var actual = await StoredSchemaAsync(ct).ConfigureAwait(false);
-        var missing = FieldsToAdd("CreateCollection", actual);
-        await models.CheckWriteAsync("CreateCollection", reported: [], embedded: [], ct).ConfigureAwait(false);
+        var stored = await _collection.DescribeAsync(ct).ConfigureAwait(false);
+        var missing = FieldsToAdd("CreateCollection", stored.Schema);
+        models.Check("CreateCollection", models.Configured, stored.Properties);
         foreach (var field in missing)
         {
             await AddAsync(field, ct).ConfigureAwait(false);
@@ -41,12 +41,13 @@ internal sealed class CollectionSetup(
 
         _isChecked = true;
         var indexed = await IndexedFieldsAsync(ct).ConfigureAwait(false);
-        foreach (var (field, type, metric) in Indexes(actual).Where(index => !indexed.Contains(index.Field)))
+        foreach (var (field, type, metric) in Indexes(stored.Schema).Where(index => !indexed.Contains(index.Field)))
         {
             await _collection.CreateIndexAsync(field, type, metric, cancellationToken: ct).ConfigureAwait(false);
         }
 
         await RemoteCollection.LoadAsync(_collection, ct).ConfigureAwait(false);
+        await models.CheckWriteAsync("CreateCollection", reported: [], embedded: [], ct).ConfigureAwait(false);
     }
 
     /// <summary>Precedes a write, because the server would silently replace the keys of a collection with auto id.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.ObjectModel;
 using Grpc.Core;
+using Microsoft.Extensions.VectorData;
 using MiniMilvus.Client;
 using MiniMilvus.VectorData.Mapping;
 
@@ -12,9 +13,10 @@ internal readonly record struct ModelUse(VectorField Field, string? Reported = n
 /// Stores the embedding model of each vector field in the collection's properties, and rejects any other: a search across two models
 /// returns arbitrary records. Every operation reads the properties, because another process may have rebuilt the collection.
 /// </summary>
-internal sealed class EmbeddingModels(MilvusCollection collection, string name, RecordMapper mapper, TimeProvider time)
+internal sealed class EmbeddingModels(MilvusCollection collection, RemoteCollection remote, RecordMapper mapper, TimeProvider time)
 {
-    private const int DeniedByAdministratorCode = 9;
+    /// <summary>In place of a probe, this lets the next upsert store its model, whichever model filled the collection.</summary>
+    private const string AcceptNext = "accept";
 
     private static readonly TimeSpan s_refreshTimeout = TimeSpan.FromSeconds(1);
 
@@ -53,16 +55,13 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
                 return;
             }
 
-            if (stored.GetValueOrDefault(key) is not { Length: > 0 } expected)
+            if (!HasProbe(field, stored))
             {
                 missing[key] = found.Encode();
             }
-            else if (!found.Matches(expected))
+            else if (!found.Matches(stored[key]))
             {
-                throw StoreErrors.Create(operation, name,
-                    $"vector property '{field.Property.ModelName}': the embedding generator computes other vectors than the model that "
-                    + "filled the collection. Use that model, or embed the records again into a new collection. To accept the new model, "
-                    + $"set the collection property '{key}' to an empty string.");
+                throw OtherModel(operation, field);
             }
         }
 
@@ -79,7 +78,7 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
             }
             else if (!Accepts(expected, found))
             {
-                throw StoreErrors.Create(operation, name,
+                throw StoreErrors.Create(operation, remote.Name,
                     $"vector property '{field.Property.ModelName}': expected the embedding model '{expected}', found '{found}'. Vectors of "
                     + "different models are not comparable. Use the expected model, or embed the records again into a new collection. If "
                     + $"the model was only renamed, set the collection property '{key}' to '{expected},{found}' with "
@@ -88,33 +87,54 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
         }
     }
 
-    /// <summary>Also stores the models of fields that have none, if the user may alter the collection.</summary>
-    /// <remarks>It probes the <paramref name="embedded"/> fields, whose generator has produced the vectors to be written.</remarks>
+    /// <summary>Also stores the models of fields that have none, if they filled them and the user may alter the collection.</summary>
+    /// <param name="operation">The name for errors.</param>
+    /// <param name="reported">The models that the vectors to be written report.</param>
+    /// <param name="embedded">The fields whose generator produced those vectors, each with the data property that has its text.</param>
+    /// <param name="ct">Cancels the check.</param>
     public async Task CheckWriteAsync(
-        string operation, IEnumerable<ModelUse> reported, IEnumerable<VectorField> embedded, CancellationToken ct)
+        string operation, IEnumerable<ModelUse> reported, Dictionary<VectorField, ScalarField?> embedded, CancellationToken ct)
     {
         List<ModelUse> uses = [.. Configured, .. reported];
-        var probed = embedded.Where(EmbeddingProbe.AppliesTo).ToList();
+        var probed = embedded.Keys.Where(EmbeddingProbe.AppliesTo).ToList();
         if (uses.Count == 0 && probed.Count == 0)
         {
             return;
         }
 
         var stored = await ReadAsync(ct).ConfigureAwait(false);
-        foreach (var field in probed)
+        foreach (var field in probed.Where(field => HasProbe(field, stored)))
         {
-            if (HasProbe(field, stored))
+            uses.Add(new(field, Probe: await EmbeddingProbe.OfAsync(field, ct).ConfigureAwait(false)));
+        }
+
+        Check(operation, uses, stored);
+        if (_isAlterDenied)
+        {
+            return;
+        }
+
+        List<ModelUse> proven = [];
+        foreach (var field in mapper.Vectors)
+        {
+            var own = uses.FindAll(use => use.Field == field);
+            if (own.Exists(use => use.Probe is not null))
             {
-                uses.Add(new(field, Probe: await EmbeddingProbe.OfAsync(field, ct).ConfigureAwait(false)));
+                proven.AddRange(own);
             }
-            else if (!_isAlterDenied)
+            else if (probed.Contains(field))
             {
-                uses.Add(new(field, Probe: await EmbeddingProbe.FirstOfAsync(field, ct).ConfigureAwait(false)));
+                proven.AddRange(await ProveGeneratorAsync(operation, field, embedded[field], own, stored, ct).ConfigureAwait(false));
+            }
+            else if (Check(operation, own, stored).Count > 0
+                && await SampleAsync(field, source: null, stored, ct).ConfigureAwait(false) is { IsEmpty: true })
+            {
+                proven.AddRange(own);
             }
         }
 
-        var missing = Check(operation, uses, stored);
-        if (missing.Count == 0 || _isAlterDenied)
+        var missing = Check(operation, proven, stored);
+        if (missing.Count == 0)
         {
             return;
         }
@@ -123,9 +143,9 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
         {
             await collection.AlterAsync(missing, ct).ConfigureAwait(false);
             // Milvus has no compare-and-set, so a concurrent writer may have replaced them.
-            Check(operation, uses, await ReadAsync(ct).ConfigureAwait(false));
+            Check(operation, proven, await ReadAsync(ct).ConfigureAwait(false));
         }
-        catch (Exception e) when (IsDenied(e))
+        catch (Exception e) when (StoreErrors.IsDenied(e))
         {
             _isAlterDenied = true;
         }
@@ -149,7 +169,7 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
     }
 
     public static bool HasProbe(VectorField field, IReadOnlyDictionary<string, string> stored) =>
-        stored.GetValueOrDefault(ProbeProperty(field)) is { Length: > 0 };
+        stored.GetValueOrDefault(ProbeProperty(field)) is { Length: > 0 } and not AcceptNext;
 
     private static string ProbeProperty(VectorField field) => $"minimilvus.embedding_probe.{field.Name}";
 
@@ -158,8 +178,60 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
     /// <summary>An id may itself contain commas.</summary>
     private static bool Accepts(string? list, string? id) => Ids(list).AsSpan().IndexOf(Ids(id)) >= 0;
 
-    private static bool IsDenied(Exception e) =>
-        e is RpcException { StatusCode: StatusCode.PermissionDenied } or MilvusException { ErrorCode: DeniedByAdministratorCode };
+    /// <summary>
+    /// Returns the uses of a field without a probe, and its first probe, if the field is empty or its generator filled it. Throws if
+    /// another model did, and returns nothing if that is unknown.
+    /// </summary>
+    private async Task<List<ModelUse>> ProveGeneratorAsync(
+        string operation, VectorField field, ScalarField? source, List<ModelUse> uses, IReadOnlyDictionary<string, string> stored,
+        CancellationToken ct)
+    {
+        var sample = await SampleAsync(field, source, stored, ct).ConfigureAwait(false);
+        if (sample is null or { IsEmpty: false, HasTexts: false })
+        {
+            return [];
+        }
+
+        var probe = await EmbeddingProbe.FirstOfAsync(field, ct).ConfigureAwait(false);
+        if (!sample.IsEmpty)
+        {
+            if (probe is null)
+            {
+                return [];
+            }
+
+            if (!await sample.IsReproducedAsync(ct).ConfigureAwait(false))
+            {
+                throw OtherModel(operation, field);
+            }
+        }
+
+        return [.. uses, new(field, Probe: probe)];
+    }
+
+    /// <summary>The stored vectors that a new model must reproduce. Null if the user may not read them.</summary>
+    private async Task<StoredSample?> SampleAsync(
+        VectorField field, ScalarField? source, IReadOnlyDictionary<string, string> stored, CancellationToken ct)
+    {
+        if (stored.GetValueOrDefault(ProbeProperty(field)) == AcceptNext)
+        {
+            return new StoredSample(field, []);
+        }
+
+        try
+        {
+            return await StoredSample.ReadAsync(remote, mapper, field, source, ct).ConfigureAwait(false);
+        }
+        catch (VectorStoreException e) when (StoreErrors.IsDenied(e.InnerException))
+        {
+            return null;
+        }
+    }
+
+    private VectorStoreException OtherModel(string operation, VectorField field) => StoreErrors.Create(operation, remote.Name,
+        $"vector property '{field.Property.ModelName}': the embedding generator computes other vectors than the model that filled the "
+        + "collection. Use that model, or embed the records again into a new collection. To accept this generator, set the collection "
+        + $"property '{ProbeProperty(field)}' to '{AcceptNext}'.");
 
     private async Task<IReadOnlyDictionary<string, string>> ReadAsync(CancellationToken ct)
     {
@@ -167,7 +239,7 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
         {
             return _lastRead = (await collection.DescribeAsync(ct).ConfigureAwait(false)).Properties;
         }
-        catch (Exception e) when (IsDenied(e))
+        catch (Exception e) when (StoreErrors.IsDenied(e))
         {
             _isAlterDenied = true; // It could replace a model that this user cannot see.
             return _lastRead ?? ReadOnlyDictionary<string, string>.Empty;

@@ -45,6 +45,9 @@ internal sealed class EmbeddingProbe(float[] start)
         return (embeddings[0], Of(field, embeddings[1]));
     }
 
+    /// <summary>Whether two vectors of one text are from the same model.</summary>
+    public static bool AreAlike(VectorField field, object a, object b) => Of(field, a).Matches(Of(field, b).Encode());
+
     public string Encode() => string.Join(',', start.Select(value => value.ToString("G4", CultureInfo.InvariantCulture)));
 
     public bool Matches(string stored)

@@ -10,6 +10,11 @@ internal static class StoreErrors
     /// <summary>The value of OpenTelemetry's <c>db.system.name</c>.</summary>
     public const string SystemName = "milvus";
 
+    private const int DeniedByAdministratorCode = 9;
+
+    public static bool IsDenied(Exception? e) =>
+        e is RpcException { StatusCode: StatusCode.PermissionDenied } or MilvusException { ErrorCode: DeniedByAdministratorCode };
+
     public static async Task<T> WrapAsync<T>(string operation, string? collection, Func<Task<T>> call, CancellationToken ct)
     {
         try

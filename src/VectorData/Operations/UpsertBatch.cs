@@ -62,8 +62,8 @@ internal sealed class UpsertBatch
 
     public bool IsEmpty => _rows.Count == 0;
 
-    /// <summary>The fields whose generator has been called.</summary>
-    public HashSet<VectorField> EmbeddedFields { get; } = [];
+    /// <summary>The fields whose generator has been called, each with a data property that repeats the embedded text, if any.</summary>
+    public Dictionary<VectorField, ScalarField?> EmbeddedFields { get; } = [];
 
     /// <summary>The models that the embeddings report.</summary>
     public HashSet<ModelUse> Models { get; } = [];
@@ -92,7 +92,7 @@ internal sealed class UpsertBatch
             foreach (var rows in _rows.Values.Where(row => !field.IsAbsent(row.VectorInputs[i])).Chunk(EmbeddingInputsMax))
             {
                 var embeddings = await field.EmbedAsync([.. rows.Select(row => row.VectorInputs[i])], ct).ConfigureAwait(false);
-                EmbeddedFields.Add(field);
+                EmbeddedFields.TryAdd(field, CopyOfInput(i, rows));
                 foreach (var (row, embedding) in rows.Zip(embeddings))
                 {
                     row.Vectors[i] = Encode(field, embedding);
@@ -141,6 +141,10 @@ internal sealed class UpsertBatch
 
         return field.Encode(vector);
     }
+
+    private ScalarField? CopyOfInput(int vector, Row[] rows) => _mapper.Scalars
+        .Where((_, i) => rows.All(row => row.Scalars[i] is string text && text.Equals(row.VectorInputs[vector])))
+        .FirstOrDefault();
 
     private List<FieldData> Columns(List<Row> rows) =>
     [
