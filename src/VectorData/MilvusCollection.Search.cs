@@ -74,6 +74,8 @@ public partial class MilvusCollection<TKey, TRecord>
             yield break;
         }
 
+        var bm25 = await _remote.RunAsync("HybridSearch", _ => _setup.Bm25NameAsync(text, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
         var vector = await EncodeQueryAsync("HybridSearch", field, searchValue, cancellationToken).ConfigureAwait(false);
         foreach (var (record, score) in await ReadHybridPageAsync(top, options, FuseAsync).ConfigureAwait(false))
         {
@@ -88,7 +90,7 @@ public partial class MilvusCollection<TKey, TRecord>
             AnnSearchRequest[] searches =
             [
                 field.SearchRequest(vector, fusion.Candidates),
-                new TextAnnSearchRequest(text.Bm25Name, [string.Join(' ', keywords)], fusion.Candidates),
+                new TextAnnSearchRequest(bm25, [string.Join(' ', keywords)], fusion.Candidates),
             ];
             foreach (var search in searches)
             {

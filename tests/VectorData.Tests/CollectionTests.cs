@@ -47,6 +47,27 @@ public sealed class CollectionTests(Database db)
     }
 
     [Fact]
+    public async Task BM25_field_of_an_existing_collection_is_found_under_any_name()
+    {
+        var raw = await db.Client.CreateCollectionAsync(db.NewName(), new CollectionSchema
+        {
+            Fields =
+            [
+                FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.Create<int?>("year"),
+                FieldSchema.CreateVarchar("body", 100, enableAnalyzer: true), FieldSchema.CreateSparseFloatVector("sparse"),
+                FieldSchema.CreateFloatVector("position", 2),
+            ],
+            Functions = [FunctionSchema.CreateBm25("terms", "body", "sparse")],
+        });
+        await Open().EnsureCollectionExistsAsync();
+        await Open().UpsertAsync([Note.At(1, "bread"), Note.At(2, "fox")]);
+
+        Assert.Equal([2, 1], await Open().HybridSearchAsync(Note.Origin, ["fox"], 2).IdsAsync());
+
+        MilvusCollection<long, Note> Open() => db.Store.GetCollection<long, Note>(raw.Name);
+    }
+
+    [Fact]
     public async Task Concurrent_creators_all_get_a_usable_collection()
     {
         var name = db.NewName();

@@ -34,15 +34,17 @@ internal sealed class ScalarField
     /// <summary>Ignores nullable annotations, because the rows may have been written through another record type.</summary>
     public bool MayBeNull => _isNullable || (!IsKey && !ValueType.IsValueType);
 
-    /// <summary>The sparse vector field in which the server keeps the term frequencies of a full-text property.</summary>
-    public string Bm25Name => $"{Name}_bm25";
-
     private bool IsKey => Property is KeyPropertyModel;
 
     /// <summary>T for <c>T[]</c> and <c>List&lt;T&gt;</c>; otherwise null.</summary>
     public static Type? ElementType(Type type) => type.IsSZArray ? type.GetElementType()
         : type.IsGenericType && type.GetGenericTypeDefinition() == typeof(List<>) ? type.GenericTypeArguments[0]
         : null;
+
+    /// <summary>The sparse vector field that has the term frequencies of a full-text property, or would have in a new collection.</summary>
+    public string Bm25Name(CollectionSchema stored) =>
+        stored.Functions.FirstOrDefault(f => f.Type == FunctionType.Bm25 && f.InputFieldNames.Contains(Name))?.OutputFieldNames[0]
+        ?? $"{Name}_bm25";
 
     public FieldSchema Schema(IReadOnlyDictionary<string, object>? analyzer) => Property is DataPropertyModel { IsFullTextIndexed: true }
         ? FieldSchema.CreateVarchar(Name, ScalarType.TextBytesMax, nullable: _isNullable, enableAnalyzer: true, analyzerParams: analyzer)

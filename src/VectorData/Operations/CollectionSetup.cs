@@ -20,6 +20,7 @@ internal sealed class CollectionSetup(
 
     private readonly MilvusCollection _collection = client.GetCollection(StoredNames.OfCollection(name));
     private volatile bool _isChecked;
+    private volatile CollectionSchema? _lastSchema;
 
     private IEnumerable<ScalarField> FullTextFields =>
         mapper.Scalars.Where(f => f.Property is DataPropertyModel { IsFullTextIndexed: true });
@@ -40,6 +41,7 @@ internal sealed class CollectionSetup(
         }
 
         _isChecked = true;
+        _lastSchema = stored.Schema;
         var indexed = await IndexedFieldsAsync(ct).ConfigureAwait(false);
         foreach (var (field, type, metric) in Indexes(stored.Schema).Where(index => !indexed.Contains(index.Field)))
         {
@@ -68,6 +70,21 @@ internal sealed class CollectionSetup(
         _isChecked = true;
     }
 
+    /// <summary>Another client may have created the collection, and chosen another name for the field.</summary>
+    public async Task<string> Bm25NameAsync(ScalarField text, CancellationToken ct)
+    {
+        try
+        {
+            _lastSchema ??= await StoredSchemaAsync(ct).ConfigureAwait(false);
+        }
+        catch (Exception e) when (StoreErrors.IsDenied(e))
+        {
+            _lastSchema = new CollectionSchema(); // A user may search without the privilege to describe.
+        }
+
+        return text.Bm25Name(_lastSchema);
+    }
+
     private static string Describe(FieldSchema? field) => field is null ? "no such field" : string.Concat(
         field.DataType,
         field.DataType == MilvusDataType.Array ? $" of {field.ElementDataType}" : "",
@@ -78,7 +95,7 @@ internal sealed class CollectionSetup(
     /// <summary>Succeeds if a concurrent call has created the same schema.</summary>
     private async Task CreateAsync(CancellationToken ct)
     {
-        var schema = Schema();
+        var schema = Schema(stored: new());
         if (mapper.Vectors.Count == 0)
         {
             schema.Fields.Add(FieldSchema.CreateFloatVector(Placeholder, dimension: 2, nullable: true));
@@ -91,7 +108,7 @@ internal sealed class CollectionSetup(
         }
         catch (MilvusException e) when (mapper.Vectors.Count > 0 && e.Message.Contains(NoNullVectorsError, StringComparison.Ordinal))
         {
-            schema = Schema(allowNullVectors: false);
+            schema = Schema(stored: new(), allowNullVectors: false);
             await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, options.Shards, ct)
                 .ConfigureAwait(false);
         }
@@ -118,11 +135,11 @@ internal sealed class CollectionSetup(
     private List<FieldSchema> FieldsToAdd(string operation, CollectionSchema actual)
     {
         var stored = actual.Fields.ToDictionary(f => f.Name);
-        var different = Schema().Fields.Where(f => Describe(f) != Describe(stored.GetValueOrDefault(f.Name))).ToList();
+        var different = Schema(actual).Fields.Where(f => Describe(f) != Describe(stored.GetValueOrDefault(f.Name))).ToList();
         foreach (var field in different)
         {
             var obstacle = stored.TryGetValue(field.Name, out var found) ? "An existing field cannot be changed."
-                : FullTextFields.Any(f => f.Bm25Name == field.Name) ? "A full-text index cannot be added to an existing collection."
+                : FullTextFields.Any(f => f.Bm25Name(actual) == field.Name) ? "A full-text index cannot be added to an existing collection."
                 : !field.Nullable ? "Only a nullable property can be added to an existing collection."
                 : actual.EnableDynamicFields ? "A new field would hide a dynamic key of that name; add it explicitly with AddFieldAsync."
                 : null;
@@ -141,22 +158,22 @@ internal sealed class CollectionSetup(
     private async Task<CollectionSchema> StoredSchemaAsync(CancellationToken ct) =>
         (await _collection.DescribeAsync(ct).ConfigureAwait(false)).Schema;
 
-    private CollectionSchema Schema(bool allowNullVectors = true) => new()
+    private CollectionSchema Schema(CollectionSchema stored, bool allowNullVectors = true) => new()
     {
         Fields =
         [
             .. mapper.Scalars.Select(f => f.Schema(options.AnalyzerParams)),
             .. mapper.Vectors.Select(f => f.Schema(allowNullVectors && f.IsNullable)),
-            .. FullTextFields.Select(f => FieldSchema.CreateSparseFloatVector(f.Bm25Name)),
+            .. FullTextFields.Select(f => FieldSchema.CreateSparseFloatVector(f.Bm25Name(stored))),
         ],
-        Functions = [.. FullTextFields.Select(f => FunctionSchema.CreateBm25(f.Bm25Name, f.Name, f.Bm25Name))],
+        Functions = [.. FullTextFields.Select(f => FunctionSchema.CreateBm25(f.Bm25Name(stored), f.Name, f.Bm25Name(stored)))],
     };
 
     private List<(string Field, IndexType Type, SimilarityMetricType? Metric)> Indexes(CollectionSchema actual) =>
     [
         .. actual.Fields.Where(f => f.Name == Placeholder).Select(f => (f.Name, IndexType.Flat, SimilarityMetricType.L2)),
         .. mapper.Vectors.Select(f => (f.Name, f.Index, f.Distance.Metric)),
-        .. FullTextFields.Select(f => (f.Bm25Name, IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25)),
+        .. FullTextFields.Select(f => (f.Bm25Name(actual), IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25)),
         .. mapper.Scalars.Where(f => f.Property is DataPropertyModel { IsIndexed: true })
             .Select(f => (f.Name, IndexType.Inverted, default(SimilarityMetricType?))),
     ];
