@@ -120,10 +120,14 @@ internal sealed class FilterTranslator(OperandBinder operands, PredicateWriter w
     {
         MethodCallExpression call when MatchContains(call) is var (source, item) && item == test.Parameters[0] =>
             OperandBinder.EvaluateList(source),
-        BinaryExpression { NodeType: ExpressionType.Equal } equal when equal.Left == test.Parameters[0] =>
+        BinaryExpression { NodeType: ExpressionType.Equal } equal when WithoutEnumCast(equal.Left) == test.Parameters[0] =>
             [OperandBinder.Evaluate(equal.Right)],
         _ => throw OperandBinder.Unsupported(test, "e => values.Contains(e) or e => e == value"),
     };
+
+    private static Expression WithoutEnumCast(Expression node) =>
+        node is UnaryExpression { NodeType: ExpressionType.Convert, Operand.Type.IsEnum: true } cast
+        && NumberConversion.IsExact(Enum.GetUnderlyingType(cast.Operand.Type), cast.Type) ? cast.Operand : node;
 
     private static (Expression Source, Expression Item)? MatchContains(MethodCallExpression call) => call switch
     {

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Linq.Expressions;
 using System.Reflection;
+using System.Text.Json;
 using MiniMilvus.VectorData.Mapping;
 
 namespace MiniMilvus.VectorData.Filters;
@@ -12,7 +13,8 @@ internal sealed class OperandBinder(ParameterExpression record, RecordMapper map
         new($"The expression cannot be translated: expected {expected}, found '{found}'.");
 
     public static ScalarField SortField(LambdaExpression selector, RecordMapper mapper) =>
-        new OperandBinder(selector.Parameters[0], mapper).Field(selector.Body) is { IsArray: false } field
+        new OperandBinder(selector.Parameters[0], mapper).Field(selector.Body)
+            is { IsArray: false, IsMember: false, Type: not JsonType } field
             ? field
             : throw Unsupported(selector, "a scalar property to sort by");
 
@@ -48,6 +50,10 @@ internal sealed class OperandBinder(ParameterExpression record, RecordMapper map
         MemberExpression member when member.Expression == record => mapper.Scalar(member.Member.Name),
         MethodCallExpression { Method.Name: "get_Item", Arguments: [var name] } indexer
             when indexer.Object == record && record.Type == typeof(Dictionary<string, object?>) => mapper.Scalar((string)Evaluate(name)!),
+        MethodCallExpression { Method.Name: "get_Item" or nameof(JsonElement.GetProperty), Object: { } json, Arguments: [var key] }
+            when Field(json) is { Type: JsonType } field && Evaluate(key) is string name => field.Member(name),
+        MethodCallExpression { Method.Name: "GetString" or "GetBoolean" or "GetInt32" or "GetInt64" or "GetDouble", Object: { } json }
+            when json.Type == typeof(JsonElement) && Field(json).As(node.Type) is { } value => value,
         MemberExpression { Member.Name: "Value", Expression: { } nullable } when Nullable.GetUnderlyingType(nullable.Type) is not null =>
             Field(nullable),
         UnaryExpression { NodeType: ExpressionType.Convert } cast => FieldOfCast(cast),
@@ -73,12 +79,19 @@ internal sealed class OperandBinder(ParameterExpression record, RecordMapper map
             return field;
         }
 
+        if (field.ValueType == typeof(object))
+        {
+            return field.As(to) ?? throw Unsupported(cast, "a cast to string, bool, int, long, double or a dictionary");
+        }
+
         if (cast.Operand.Type == typeof(object))
         {
             throw new InvalidCastException($"Property '{field.Property.ModelName}': expected a cast to {from.Name}, found {to.Name}.");
         }
 
-        return NumberConversion.IsExact(from, to) ? field : throw Unsupported(cast, "a conversion that preserves every value");
+        // C# compares enums as numbers.
+        var number = from.IsEnum ? Enum.GetUnderlyingType(from) : from;
+        return NumberConversion.IsExact(number, to) ? field : throw Unsupported(cast, "a conversion that preserves every value");
     }
 
     private sealed class FreeParameterFinder : ExpressionVisitor

@@ -54,6 +54,8 @@ internal sealed class PredicateWriter
     {
         RequireArray(left, false);
         RequireArray(right, false);
+        RejectJson(left);
+        RejectJson(right);
         if (left.ValueType != right.ValueType && !(NumberConversion.IsNumber(left.ValueType) && NumberConversion.IsNumber(right.ValueType)))
         {
             throw Mismatch(left, right.ValueType);
@@ -115,7 +117,18 @@ internal sealed class PredicateWriter
     /// <returns>The nearest value that the field can store and the sign of its error, or null for NaN.</returns>
     private static (object Stored, int Sign)? Encode(ScalarField field, object value)
     {
+        if (field.Type is JsonType)
+        {
+            field = field.As(value.GetType()) ?? field;
+        }
+
+        RejectJson(field);
         var type = field.Type.ValueType;
+        if (type.IsEnum && value is not Enum)
+        {
+            type = Enum.GetUnderlyingType(type); // C# compares enums as numbers.
+        }
+
         if (!NumberConversion.IsNumber(type) || !NumberConversion.IsNumber(value.GetType()))
         {
             return value.GetType() == type ? (field.Type.Encode(value), 0) : throw Mismatch(field, value.GetType());
@@ -137,6 +150,16 @@ internal sealed class PredicateWriter
             throw new NotSupportedException(
                 $"The expression cannot be translated: expected {(isArray ? "an array" : "a scalar")} property, "
                 + $"found '{field.Property.ModelName}' of type {field.ValueType.Name}.");
+        }
+    }
+
+    private static void RejectJson(ScalarField field)
+    {
+        if (field.Type is JsonType)
+        {
+            throw new NotSupportedException(
+                $"The expression cannot be translated: expected a string, bool, int, long or double in '{field.Property.ModelName}' "
+                + $"to compare, found {field.ValueType.Name}.");
         }
     }
 

@@ -33,8 +33,10 @@ internal sealed class ModelBuilder()
 
     protected override bool IsDataPropertyTypeValid(Type type, [NotNullWhen(false)] out string? supportedTypes)
     {
-        supportedTypes = $"{ScalarType.Names}, and arrays and lists of these";
-        return ScalarType.Of(ScalarField.ElementType(type) ?? Nullable.GetUnderlyingType(type) ?? type) is not null;
+        supportedTypes = $"{ScalarType.Names}, arrays and lists of these, {JsonType.TypeNames}";
+        return ScalarField.ElementType(type) is { } element
+            ? ScalarType.Of(element) is not (null or JsonType)
+            : ScalarType.Of(Nullable.GetUnderlyingType(type) ?? type) is not null;
     }
 
     protected override bool IsVectorPropertyTypeValid(Type type, [NotNullWhen(false)] out string? supportedTypes)

@@ -4,7 +4,7 @@ using MiniMilvus.Client;
 
 namespace MiniMilvus.VectorData.Mapping;
 
-/// <summary>A key or data property and the field that stores it: a scalar, or an array of scalars.</summary>
+/// <summary>A key or data property and the field that stores it: a scalar, an array of scalars, or JSON.</summary>
 internal sealed class ScalarField
 {
     private readonly bool _isNullable;
@@ -19,6 +19,18 @@ internal sealed class ScalarField
         _isNullable = !IsKey && property.IsNullable;
     }
 
+    /// <summary>A value inside a JSON field, which only a filter can name.</summary>
+    private ScalarField(PropertyModel property, string path, Type type)
+    {
+        Property = property;
+        Name = path;
+        ValueType = type;
+        IsArray = ElementType(type) is not null;
+        Type = ScalarType.Of(ElementType(type) ?? type) ?? JsonType.Unknown;
+        IsMember = true;
+        _isNullable = true;
+    }
+
     public PropertyModel Property { get; }
 
     public string Name { get; }
@@ -31,6 +43,9 @@ internal sealed class ScalarField
 
     public bool IsArray { get; }
 
+    /// <summary>Whether the name is a path into a JSON field.</summary>
+    public bool IsMember { get; }
+
     /// <summary>Ignores nullable annotations, because the rows may have been written through another record type.</summary>
     public bool MayBeNull => _isNullable || (!IsKey && !ValueType.IsValueType);
 
@@ -40,6 +55,17 @@ internal sealed class ScalarField
     public static Type? ElementType(Type type) => type.IsSZArray ? type.GetElementType()
         : type.IsGenericType && type.GetGenericTypeDefinition() == typeof(List<>) ? type.GenericTypeArguments[0]
         : null;
+
+    /// <summary>The value under a key of a JSON value.</summary>
+    public ScalarField Member(string key) => new(Property, $"{Name}[{Filter.Quote(key)}]", ((JsonType)Type).MemberType);
+
+    /// <summary>Gives a type to a JSON value that has none. Null if the value has one, or if JSON does not preserve this one.</summary>
+    public ScalarField? As(Type type)
+    {
+        Type[] scalars = [typeof(string), typeof(bool), typeof(int), typeof(long), typeof(double)];
+        var isPreserved = scalars.Contains(type) || ScalarType.Of(type) is JsonType;
+        return IsMember && Type is JsonType && isPreserved ? new(Property, Name, type) : null;
+    }
 
     /// <summary>The sparse vector field that has the term frequencies of a full-text property, or would have in a new collection.</summary>
     public string Bm25Name(CollectionSchema stored) =>
@@ -61,7 +87,7 @@ internal sealed class ScalarField
     public object? Decode(object? stored) => stored switch
     {
         null => null,
-        object[] elements => Type.DecodeAll(elements, asList: !ValueType.IsArray),
+        object[] elements => Type.DecodeAll(elements, ValueType),
         _ => Type.Decode(stored),
     };
 

@@ -7,7 +7,7 @@ namespace MiniMilvus.VectorData.Mapping;
 internal abstract class ScalarType
 {
     public const string Names =
-        "bool, sbyte, byte, short, int, long, float, double, string, Guid, DateTime, DateTimeOffset, DateOnly, TimeOnly";
+        "bool, sbyte, byte, short, int, long, float, double, string, Guid, DateTime, DateTimeOffset, DateOnly, TimeOnly, enums";
 
     /// <summary>The largest <c>max_length</c> that Milvus accepts.</summary>
     public const int TextBytesMax = 65535;
@@ -33,7 +33,15 @@ internal abstract class ScalarType
 
     public abstract Type ValueType { get; }
 
-    public static ScalarType? Of(Type type) => s_types.FirstOrDefault(t => t.ValueType == type);
+    public static ScalarType? Of(Type type)
+    {
+        if (type.IsEnum)
+        {
+            return Of(Enum.GetUnderlyingType(type)) is { } number ? new EnumType(type, number) : null;
+        }
+
+        return s_types.Concat(JsonType.All).FirstOrDefault(t => t.ValueType == type);
+    }
 
     /// <summary>A primary key is an Int64 or a VarChar.</summary>
     public static ScalarType? OfKey(Type type) => type == typeof(int)
@@ -45,7 +53,7 @@ internal abstract class ScalarType
     public abstract object Decode(object stored);
 
     /// <summary>Returns a <c>T[]</c> or a <c>List&lt;T&gt;</c>.</summary>
-    public abstract object DecodeAll(object[] stored, bool asList);
+    public abstract object DecodeAll(object[] stored, Type collectionType);
 
     public abstract FieldSchema Schema(string name, bool isArray, bool isKey, bool isNullable);
 
@@ -70,10 +78,10 @@ internal abstract class ScalarType
 
         public override object Decode(object stored) => decode((TStored)stored);
 
-        public override object DecodeAll(object[] stored, bool asList)
+        public override object DecodeAll(object[] stored, Type collectionType)
         {
             var values = stored.Select(element => decode((TStored)element));
-            return asList ? values.ToList() : values.ToArray();
+            return collectionType.IsArray ? values.ToArray() : values.ToList();
         }
 
         public override FieldSchema Schema(string name, bool isArray, bool isKey, bool isNullable)

@@ -174,7 +174,8 @@ internal sealed class CollectionSetup(
         .. actual.Fields.Where(f => f.Name == Placeholder).Select(f => (f.Name, IndexType.Flat, SimilarityMetricType.L2)),
         .. mapper.Vectors.Select(f => (f.Name, f.Index, f.Distance.Metric)),
         .. FullTextFields.Select(f => (f.Bm25Name(actual), IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25)),
-        .. mapper.Scalars.Where(f => f.Property is DataPropertyModel { IsIndexed: true })
+        // A JSON index needs a path. MiniMilvus indexes the paths that filters use.
+        .. mapper.Scalars.Where(f => f is { Property: DataPropertyModel { IsIndexed: true }, Type: not JsonType })
             .Select(f => (f.Name, IndexType.Inverted, default(SimilarityMetricType?))),
     ];
 
