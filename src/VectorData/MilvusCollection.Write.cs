@@ -14,20 +14,23 @@ public partial class MilvusCollection<TKey, TRecord>
     }
 
     /// <summary>
-    /// Inserts or replaces records, and generates the keys that are unset. If several have the same key, the last one is stored.
-    /// A large batch is sent in several requests, so a failure can leave a part of it written. Repeating the call is safe.
+    /// Inserts or replaces records, and generates the keys that are unset. Of several with the same key, the last one of the highest
+    /// version is stored. A large batch is sent in several requests, so a failure can leave a part of it written, but the records of one
+    /// version of a document stay together. Repeating the call is safe.
     /// </summary>
     public override async Task UpsertAsync(IEnumerable<TRecord> records, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(records);
-        var batch = new UpsertBatch(_mapper, records, _options.KeyGenerator);
-        if (batch.IsEmpty)
+        List<TRecord> all = [.. records];
+        if (all.Count == 0)
         {
             return;
         }
 
         // Before the embeddings are generated, which may cost money.
-        await _remote.RunAsync("Upsert", _ => _setup.CheckSchemaOnceAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
+        var documents = await _remote.RunAsync("Upsert", _ => _setup.CheckUpsertAsync(cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        var batch = new UpsertBatch(_mapper, documents, all, _options.KeyGenerator);
         await batch.ResolveZeroKeysAsync(_integerKeys, cancellationToken).ConfigureAwait(false);
         await batch.GenerateEmbeddingsAsync(cancellationToken).ConfigureAwait(false);
         await _remote.RunAsync(

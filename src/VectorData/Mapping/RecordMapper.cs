@@ -14,6 +14,13 @@ internal sealed class RecordMapper
         Key = new ScalarField(model.KeyProperty);
         Scalars = [Key, .. model.DataProperties.Select(p => new ScalarField(p))];
         Vectors = [.. model.VectorProperties.Select(p => new VectorField(p))];
+        Version = WithRole(Annotations.Version, "version");
+        Document = WithRole(Annotations.Document, "document");
+        PartitionKey = WithRole(Annotations.PartitionKey, "partition key");
+        if (Document is not null && (Version is null || Version == Document))
+        {
+            throw new NotSupportedException($"Document property '{Document.Property.ModelName}': another property must be its version.");
+        }
     }
 
     public CollectionModel Model { get; }
@@ -24,6 +31,12 @@ internal sealed class RecordMapper
     public IReadOnlyList<ScalarField> Scalars { get; }
 
     public IReadOnlyList<VectorField> Vectors { get; }
+
+    public ScalarField? Version { get; }
+
+    public ScalarField? Document { get; }
+
+    public ScalarField? PartitionKey { get; }
 
     public ScalarField Scalar(string propertyName) => Scalars.FirstOrDefault(f => f.Property.ModelName == propertyName)
         ?? throw new InvalidOperationException($"Expected the name of a key or data property, found '{propertyName}'.");
@@ -70,4 +83,12 @@ internal sealed class RecordMapper
             }
         }
     }
+
+    private ScalarField? WithRole(string annotation, string role) => Scalars.Where(f => f.Property.Has(annotation)).ToList() switch
+    {
+        [] => null,
+        [var field] => field,
+        [var first, var second, ..] => throw new NotSupportedException(
+            $"Expected one {role} property, found '{first.Property.ModelName}' and '{second.Property.ModelName}'."),
+    };
 }

@@ -15,8 +15,19 @@ internal sealed class ScalarField
         Name = StoredNames.OfField(property.StorageName);
         ValueType = Nullable.GetUnderlyingType(property.Type) ?? property.Type;
         IsArray = ElementType(ValueType) is not null;
-        Type = (IsKey ? ScalarType.OfKey(ValueType) : ScalarType.Of(ElementType(ValueType) ?? ValueType))!;
-        _isNullable = !IsKey && property.IsNullable;
+        if (property.Has(Annotations.Version))
+        {
+            Type = ScalarType.OfVersion(ValueType) ?? throw Unsupported("long, int, DateTimeOffset or DateTime as a version");
+        }
+        else if (IsKey || property.Has(Annotations.Document) || property.Has(Annotations.PartitionKey))
+        {
+            Type = ScalarType.OfKey(ValueType) ?? throw Unsupported("string, long, int or Guid as a document or partition key");
+        }
+        else
+        {
+            Type = ScalarType.Of(ElementType(ValueType) ?? ValueType)!;
+            _isNullable = property.IsNullable;
+        }
     }
 
     /// <summary>A value inside a JSON field, which only a filter can name.</summary>
@@ -72,9 +83,31 @@ internal sealed class ScalarField
         stored.Functions.FirstOrDefault(f => f.Type == FunctionType.Bm25 && f.InputFieldNames.Contains(Name))?.OutputFieldNames[0]
         ?? $"{Name}_bm25";
 
-    public FieldSchema Schema(IReadOnlyDictionary<string, object>? analyzer) => Property is DataPropertyModel { IsFullTextIndexed: true }
-        ? FieldSchema.CreateVarchar(Name, ScalarType.TextBytesMax, nullable: _isNullable, enableAnalyzer: true, analyzerParams: analyzer)
-        : Type.Schema(Name, IsArray, IsKey, _isNullable);
+    public FieldSchema Schema(IReadOnlyDictionary<string, object>? analyzer)
+    {
+        var isPartitionKey = Property.Has(Annotations.PartitionKey);
+        if (Property is DataPropertyModel { IsFullTextIndexed: true })
+        {
+            return FieldSchema.CreateVarchar(
+                Name, ScalarType.TextBytesMax, isPartitionKey: isPartitionKey, nullable: _isNullable, enableAnalyzer: true,
+                analyzerParams: analyzer);
+        }
+
+        var schema = Type.Schema(Name, IsArray, IsKey, _isNullable);
+        if (!isPartitionKey)
+        {
+            return schema;
+        }
+
+        return schema.MaxLength is { } maxLength
+            ? FieldSchema.CreateVarchar(Name, maxLength, isPartitionKey: true)
+            : FieldSchema.Create<long>(Name, isPartitionKey: true);
+    }
+
+    /// <summary>The field for a version that is added to an existing collection. Its rows get the default value of the type.</summary>
+    public FieldSchema AddedVersionSchema() => Type is TimestampType
+        ? FieldSchema.CreateTimestamptz(Name, nullable: true, defaultValue: (string)Type.Encode(DateTime.MinValue))
+        : FieldSchema.Create<long>(Name, nullable: true, defaultValue: 0);
 
     public object? Encode(object? value) => value switch
     {
@@ -104,6 +137,9 @@ internal sealed class ScalarField
         return (column is null ? null : Type.Read(column, IsArray)) ?? throw new InvalidOperationException(
             $"Field '{Name}': expected {Schema(null).DataType} for {ValueType.Name}, found {column?.DataType ?? MilvusDataType.None}.");
     }
+
+    private NotSupportedException Unsupported(string expected) =>
+        new($"Property '{Property.ModelName}': expected {expected}, found {ValueType.Name}.");
 
     private ArgumentException Invalid(string expected, object? found) =>
         new($"Property '{Property.ModelName}': expected {expected}, found {found?.GetType().Name ?? "null"}.");

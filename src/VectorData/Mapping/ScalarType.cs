@@ -43,10 +43,21 @@ internal abstract class ScalarType
         return s_types.Concat(JsonType.All).FirstOrDefault(t => t.ValueType == type);
     }
 
-    /// <summary>A primary key is an Int64 or a VarChar.</summary>
+    /// <summary>A primary key, a partition key or a document is an Int64 or a VarChar.</summary>
     public static ScalarType? OfKey(Type type) => type == typeof(int)
         ? new Stored<int, long>(v => v, s => checked((int)s))
         : type == typeof(long) || type == typeof(string) || type == typeof(Guid) ? Of(type) : null;
+
+    /// <summary>A version is an Int64 or a Timestamptz.</summary>
+    public static ScalarType? OfVersion(Type type)
+    {
+        if (type == typeof(DateTimeOffset) || type == typeof(DateTime))
+        {
+            return new TimestampType(type);
+        }
+
+        return type == typeof(long) || type == typeof(int) ? OfKey(type) : null;
+    }
 
     public abstract object Encode(object value);
 

@@ -19,7 +19,8 @@ internal sealed class CollectionSetup(
     private const string Placeholder = "_no_vector";
 
     private readonly MilvusCollection _collection = client.GetCollection(StoredNames.OfCollection(name));
-    private volatile bool _isChecked;
+    private readonly DocumentDeclaration _declaration = new(name, mapper);
+    private volatile MilvusCollectionDescription? _checked;
     private volatile CollectionSchema? _lastSchema;
 
     private IEnumerable<ScalarField> FullTextFields =>
@@ -34,13 +35,19 @@ internal sealed class CollectionSetup(
 
         var stored = await _collection.DescribeAsync(ct).ConfigureAwait(false);
         var missing = FieldsToAdd("CreateCollection", stored.Schema);
+        var properties = _declaration.PropertiesToAdd("CreateCollection", stored);
         models.Check("CreateCollection", models.Configured, stored.Properties);
         foreach (var field in missing)
         {
             await AddAsync(field, ct).ConfigureAwait(false);
         }
 
-        _isChecked = true;
+        if (properties.Count > 0)
+        {
+            await _collection.AlterAsync(properties, ct).ConfigureAwait(false);
+        }
+
+        _checked = stored;
         _lastSchema = stored.Schema;
         var indexed = await IndexedFieldsAsync(ct).ConfigureAwait(false);
         foreach (var (field, type, metric) in Indexes(stored.Schema).Where(index => !indexed.Contains(index.Field)))
@@ -53,11 +60,13 @@ internal sealed class CollectionSetup(
     }
 
     /// <summary>Precedes a write, because the server would silently replace the keys of a collection with auto id.</summary>
-    public async Task CheckSchemaOnceAsync(CancellationToken ct)
+    /// <returns>Null if the collection has no versions.</returns>
+    public async Task<DocumentFields?> CheckUpsertAsync(CancellationToken ct)
     {
-        if (_isChecked)
+        // Versions are checked each time: the server would not complain if the collection had been rebuilt without them.
+        if (_checked is { } known && mapper.Version is null)
         {
-            return;
+            return _declaration.ForUpsert(known);
         }
 
         var stored = await _collection.DescribeAsync(ct).ConfigureAwait(false);
@@ -67,7 +76,9 @@ internal sealed class CollectionSetup(
         }
 
         models.Check("Upsert", models.Configured, stored.Properties);
-        _isChecked = true;
+        var documents = _declaration.ForUpsert(stored);
+        _checked = stored;
+        return documents;
     }
 
     /// <summary>Another client may have created the collection, and chosen another name for the field.</summary>
@@ -135,7 +146,10 @@ internal sealed class CollectionSetup(
     private List<FieldSchema> FieldsToAdd(string operation, CollectionSchema actual)
     {
         var stored = actual.Fields.ToDictionary(f => f.Name);
-        var different = Schema(actual).Fields.Where(f => Describe(f) != Describe(stored.GetValueOrDefault(f.Name))).ToList();
+        var different = Schema(actual).Fields
+            .Where(f => Describe(f) != Describe(stored.GetValueOrDefault(f.Name)))
+            .Select(f => f.Name == mapper.Version?.Name ? mapper.Version.AddedVersionSchema() : f)
+            .ToList();
         foreach (var field in different)
         {
             var obstacle = stored.TryGetValue(field.Name, out var found) ? "An existing field cannot be changed."
