@@ -12,6 +12,7 @@ using MiniMilvus.Client;
 using MiniMilvus.Rag;
 using MiniMilvus.Rag.Endpoints;
 using MiniMilvus.Rag.Reading;
+using MiniMilvus.VectorData;
 using OpenAI;
 
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
@@ -49,6 +50,8 @@ var embedder = app.Services.GetRequiredService<IEmbeddingGenerator<string, Embed
 var passages = app.Services.GetRequiredService<VectorStoreCollection<string, Passage>>();
 await passages.EnsureCollectionExistsAsync();
 var collection = app.Services.GetRequiredService<MilvusClient>().GetCollection("passages");
+var newest = passages.GetAsync(_ => true, top: 1, new() { OrderBy = order => order.Descending(p => p.Version) });
+var lastVersion = await newest.Select(p => p.Version).FirstOrDefaultAsync(); // A counter, because the clock can go back.
 using var removed = new MemoryCache(new MemoryCacheOptions()); // The passages of recently removed documents, by file name.
 
 app.MapGet("/", () => Results.File(Path.Combine(AppContext.BaseDirectory, "index.html"), "text/html"));
@@ -72,10 +75,10 @@ async Task<IResult> UploadAsync(string name, Stream body, CancellationToken ct)
         var read = DocumentPassage.ReadAll(name, content.ToArray());
 
         // Each version of a file has its own keys, so a passage whose key no longer exists is out of date.
-        var version = Convert.ToHexString(SHA256.HashData([.. Encoding.UTF8.GetBytes(name), .. SHA256.HashData(content.ToArray())]));
+        var hash = Convert.ToHexString(SHA256.HashData([.. Encoding.UTF8.GetBytes(name), .. SHA256.HashData(content.ToArray())]));
         List<Passage> rows = [.. read.Select((p, i) => new Passage
         {
-            Id = $"{version}#{i}", File = name, Position = i, Heading = p.Heading, Text = p.Text,
+            Id = $"{hash}#{i}", File = name, Position = i, Heading = p.Heading, Text = p.Text,
             Pages = p.FirstPage == p.LastPage ? $"{p.FirstPage}" : $"{p.FirstPage}–{p.LastPage}",
         })];
         if (rows.Count > 7000)
@@ -85,12 +88,12 @@ async Task<IResult> UploadAsync(string name, Stream body, CancellationToken ct)
 
         var embeddings = await embedder.GenerateAsync(rows.Select(p => $"{p.Heading}\n{p.Text}"), cancellationToken: ct);
         rows.ForEach(p => p.Embedding = embeddings[p.Position]);
-        await ReplaceAsync(name, rows, ct);
+        await ReplaceAsync(rows, ct);
         removed.Remove(name); // Restoring the removed version would overwrite this one.
         return Results.Ok(new { passages = read.Count, read[0].Warning });
     }
     catch (Exception e) when (e is UnreadableFileException or ArgumentException or BadHttpRequestException
-        or MilvusException { ErrorCode: 1100 or 1102 }) // An invalid or oversized row.
+        or VectorStoreException { InnerException: MilvusException { ErrorCode: 1100 or 1102 } }) // An invalid or oversized row.
     {
         return Results.Problem($"Cannot store {name} ({e.Message}). Nothing was changed.", statusCode: 400);
     }
@@ -102,7 +105,9 @@ async Task RemoveAsync(string name, CancellationToken ct)
     if (rows.Count > 0)
     {
         removed.Set(name, rows, TimeSpan.FromHours(1));
-        await ReplaceAsync(name, [], ct);
+
+        // The vector store interface deletes only by key, and a large file would take several transactions.
+        await collection.DeleteAsync("File == {name}", new Dictionary<string, object> { ["name"] = name }, cancellationToken: ct);
     }
 }
 
@@ -113,26 +118,15 @@ async Task<IResult> RestoreAsync(string name, CancellationToken ct)
         return Results.Problem($"Cannot restore {name}: a removal can be undone for an hour, until the app restarts.", statusCode: 404);
     }
 
-    await ReplaceAsync(name, rows, ct);
+    await ReplaceAsync(rows, ct);
     return Results.Ok();
 }
 
-// One transaction writes the new passages and deletes the file's other rows, so neither a concurrent request nor a crash can expose a
-// mix of two versions. The vector store interface has no such operation, so this uses the database's own client.
-async Task ReplaceAsync(string name, List<Passage> rows, CancellationToken ct)
+// A higher version replaces all passages of its file in one transaction, so neither a concurrent request nor a crash can expose a mix.
+Task ReplaceAsync(List<Passage> rows, CancellationToken ct)
 {
-    FieldData[] columns =
-    [
-        FieldData.CreateVarChar(nameof(Passage.Id), rows.ConvertAll(p => p.Id)),
-        FieldData.CreateVarChar(nameof(Passage.File), rows.ConvertAll(p => p.File)),
-        FieldData.Create(nameof(Passage.Position), rows.ConvertAll(p => p.Position)),
-        FieldData.CreateVarChar(nameof(Passage.Heading), rows.ConvertAll(p => p.Heading)),
-        FieldData.CreateVarChar(nameof(Passage.Pages), rows.ConvertAll(p => p.Pages)),
-        FieldData.CreateVarChar(nameof(Passage.Text), rows.ConvertAll(p => p.Text)),
-        FieldData.CreateFloatVector(nameof(Passage.Embedding), rows.ConvertAll(p => p.Embedding!.Vector)),
-    ];
-    var replace = new UpsertParameters { ReplaceFilter = "File == {name}", FilterTemplates = { ["name"] = name } };
-    await collection.UpsertAsync(columns, replace, ct);
+    var version = Interlocked.Increment(ref lastVersion);
+    return passages.UpsertAsync(rows.Select(p => p with { Version = version }), ct);
 }
 
 // Hybrid search fuses two rankings: by embedding, which finds paraphrases, and by BM25, which finds names and codes.
@@ -204,10 +198,11 @@ internal sealed record Question(string Text)
         ? Results.Problem("Enter a question of 1 to 2,000 characters.", statusCode: 400) : null;
 }
 
-internal sealed class Passage
+internal sealed record Passage
 {
     [VectorStoreKey] public string Id { get; set; } = "";
-    [VectorStoreData(IsIndexed = true)] public string File { get; set; } = "";
+    [VectorStoreData(IsIndexed = true), MilvusDocument] public string File { get; set; } = "";
+    [VectorStoreData, MilvusVersion, JsonIgnore] public long Version { get; set; }
     [VectorStoreData] public int Position { get; set; }
     [VectorStoreData] public string Heading { get; set; } = "";
     [VectorStoreData] public string Pages { get; set; } = "";

@@ -16,7 +16,7 @@ public sealed class WebRagTests : IAsyncLifetime
     private readonly MockEndpoint _mock = new();
     private readonly Dictionary<string, string> _environment = [];
     private readonly DataFolder _folder = new();
-    private readonly HttpClient _http = new() { Timeout = s_limit };
+    private HttpClient _http = new();
 
     public async ValueTask InitializeAsync() => await _mock.StartAsync();
 
@@ -165,6 +165,40 @@ public sealed class WebRagTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Store_without_versions_is_upgraded_and_its_versions_continue_after_a_restart()
+    {
+        await using (var server = await MiniMilvusServer.StartAsync(TestHost.In(_folder.Path), default))
+        {
+            using var client = new MilvusClient(new Uri($"http://{server.GrpcAddress}"));
+            var old = await client.CreateCollectionAsync("passages", SchemaWithoutVersions());
+            await old.InsertAsync(
+            [
+                FieldData.CreateVarChar("Id", ["a#0", "a#1", "b#0"]),
+                FieldData.CreateVarChar("File", ["a.txt", "a.txt", "b.txt"]),
+                FieldData.Create<int>("Position", [0, 1, 0]),
+                FieldData.CreateVarChar("Heading", ["", "", ""]),
+                FieldData.CreateVarChar("Pages", ["", "", ""]),
+                FieldData.CreateVarChar("Text", ["Old.", "Old.", "Old."]),
+                FieldData.CreateFloatVector("Embedding", Enumerable.Repeat(1f, 3 * MiniLm.Dimensions).ToArray(), MiniLm.Dimensions),
+            ]);
+        }
+
+        await using (await StartAsync())
+        {
+            await PutAsync("a.txt", "First.");
+            await PutAsync("a.txt", "Second.");
+        }
+
+        await using (await StartAsync())
+        {
+            await PutAsync("a.txt", "Third.");
+            using var response = await _http.PostAsJsonAsync("search", new { text = "depot" });
+            var hits = (await response.Content.ReadFromJsonAsync<JsonArray>())!.Select(hit => $"{hit!["file"]} {hit["text"]}");
+            Assert.Equal(["a.txt Third.", "b.txt Old.", "heater.txt Hold the knob for ten seconds."], hits.Order());
+        }
+    }
+
+    [Fact]
     public async Task Canceled_batch_embeds_no_further_text()
     {
         using var model = new MiniLm();
@@ -179,6 +213,23 @@ public sealed class WebRagTests : IAsyncLifetime
             Assert.Fail("The batch continued.");
         }
     }
+
+    /// <summary>The collection that release 0.9.0 created.</summary>
+    private static CollectionSchema SchemaWithoutVersions() => new()
+    {
+        Fields =
+        [
+            FieldSchema.CreateVarchar("Id", 65535, isPrimaryKey: true),
+            FieldSchema.CreateVarchar("File", 65535),
+            FieldSchema.Create<int>("Position"),
+            FieldSchema.CreateVarchar("Heading", 65535),
+            FieldSchema.CreateVarchar("Pages", 65535),
+            FieldSchema.CreateVarchar("Text", 65535, nullable: true, enableAnalyzer: true),
+            FieldSchema.CreateFloatVector("Embedding", MiniLm.Dimensions, nullable: true),
+            FieldSchema.CreateSparseFloatVector("Text_bm25"),
+        ],
+        Functions = [FunctionSchema.CreateBm25("Text_bm25", "Text", "Text_bm25")],
+    };
 
     private static string Chunk(string content, string? finish) =>
         $"data: {JsonSerializer.Serialize(new { choices = new[] { new { delta = new { content }, finish_reason = finish } } })}\n\n";
@@ -202,7 +253,8 @@ public sealed class WebRagTests : IAsyncLifetime
     {
         var app = Launch(["--urls", "http://127.0.0.1:0", "--CHAT_URL", $"{_mock.Address}", "--CHAT_MODEL", "tiny", .. settings]);
         var ready = await app.WaitUntilReadyAsync(line => line.Contains("listening on", StringComparison.Ordinal), s_limit);
-        _http.BaseAddress = new(ready.Split(' ')[^1]);
+        _http.Dispose();
+        _http = new() { Timeout = s_limit, BaseAddress = new(ready.Split(' ')[^1]) };
         await PutAsync("heater.txt", "Hold the knob for ten seconds.");
         return app;
     }
