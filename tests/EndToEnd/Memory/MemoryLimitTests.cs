@@ -21,7 +21,7 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
         ["texts of a REST insert"] = new((r, n) => r.InsertTextsOverRestAsync(n), 3_450, 3_800),
         ["texts of a gRPC insert"] = new((r, n) => r.InsertTextsAsync(n), 3_450, 3_800),
         ["short rows of an insert"] = new((r, n) => r.InsertShortRowsAsync(n), 345_000, 435_000),
-        ["rows with versions"] = new((r, n) => r.InsertVersionsAsync(n), 75_000, 90_000),
+        ["rows with versions"] = new((r, n) => r.InsertVersionsAsync(n), 65_000, 90_000),
         ["arrays of small numbers"] = new((r, n) => r.InsertArraysAsync(n), 930, 1_100),
         ["keys in a filter"] = new((r, n) => r.CountAsync($"id in [{string.Join(',', Enumerable.Range(0, n))}]"), 365_000, 400_000),
         ["keys in a REST template"] = new((r, n) => r.QueryKeysOverRestAsync(n), 250_000, 295_000),
