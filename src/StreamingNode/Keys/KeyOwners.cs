@@ -234,6 +234,9 @@ internal sealed class KeyOwners(MemoryQuota quota, Timestamp lastTick) : IDispos
                     case InsertBody insert:
                         Load(keys, insert.Partition, insert.Rows);
                         break;
+                    case DropPartitionBody { Partition.IsPart: true }:
+                        Evict(shard); // The keys of a failed import would all be suspects when it is repeated.
+                        break;
                     case DropPartitionBody drop:
                         keys.Table.Drop(drop.Partition);
                         break;

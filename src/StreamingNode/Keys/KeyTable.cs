@@ -104,7 +104,6 @@ internal sealed class KeyTable : IDisposable
         inputs.ForEach(run => run.Dispose());
     }
 
-    /// <summary>A dropped part is ignored, because its keys are stored under its partition.</summary>
     public void Drop(PartitionId partition) => _dropped.Add(partition);
 
     /// <summary>The rows of the claim that a stored row may block.</summary>

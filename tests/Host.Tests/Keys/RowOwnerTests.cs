@@ -1,6 +1,8 @@
 using System.Text.Json;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Host.Tests.Subscriptions;
+using MiniMilvus.Storage.Catalog;
 using static MiniMilvus.Host.Tests.Keys.KeyedCollection;
 
 namespace MiniMilvus.Host.Tests.Keys;
@@ -113,6 +115,29 @@ public sealed class RowOwnerTests(SubscriptionServer server) : IClassFixture<Sub
         Assert.Equal(before, reads.Count);
         AssertRejected(Taken, await rows.UpsertAsync("1:globex:3"));
         Assert.NotEqual(before, reads.Count);
+    }
+
+    [Fact]
+    public async Task Repeat_of_a_failed_import_reads_no_rows()
+    {
+        var reads = new CountedReads();
+        CatalogView catalog = null!;
+        await using var counted = new SubscriptionServer { Hooks = new() { Queries = reads.Wrap, Coordinator = Watch } };
+        await counted.InitializeAsync();
+        var rows = await new KeyedCollection(counted, "repeated") { Shards = 1 }.CreateAsync();
+        Assert.Contains("twice", await rows.ImportAsync("", "1:a:1 2:a:1", "3:a:1 3:a:1"), StringComparison.Ordinal);
+        await SubscriptionServer.UntilAsync(() => Task.FromResult(catalog.Current.Collections.Values.Single().Partitions.Length == 1));
+        var before = reads.Count;
+
+        Assert.Null(await rows.ImportAsync("", "1:a:1 2:a:1", "3:a:1"));
+        Assert.Equal(before, reads.Count);
+        Assert.Equal("1:a:1 2:a:1 3:a:1", await rows.RowsAsync());
+
+        ICoordinator Watch(ICoordinator coordinator, CatalogView view)
+        {
+            catalog = view;
+            return coordinator;
+        }
     }
 
     [Fact]
