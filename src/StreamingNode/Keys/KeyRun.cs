@@ -71,8 +71,14 @@ internal sealed class KeyRun(ReadOnlyMemory<ulong> unwritten, FileView? file) : 
     {
         var heads = runs.Select((_, run) => HeadOf(run)).ToArray();
         var count = 0;
-        while (count < taken.Length && heads.Min() is var lowest and not ulong.MaxValue)
+        while (count < taken.Length)
         {
+            var lowest = heads.Min();
+            if (lowest == ulong.MaxValue)
+            {
+                break;
+            }
+
             taken[count++] = lowest;
             for (var run = 0; run < heads.Length; run++)
             {

@@ -16,7 +16,8 @@ internal sealed class DocumentDeclaration(string name, RecordMapper mapper)
     /// <summary>Throws on a conflict, and returns the properties that the collection lacks.</summary>
     public Dictionary<string, string> PropertiesToAdd(string operation, MilvusCollectionDescription stored)
     {
-        if (mapper.PartitionKey is { } expected && PartitionKeyOf(stored) is var found && found != expected.Name)
+        var found = PartitionKeyOf(stored);
+        if (mapper.PartitionKey is { } expected && found != expected.Name)
         {
             throw StoreErrors.Create(operation, name,
                 $"expected the partition key {Quote(expected.Name)}, found {Quote(found)}. It is fixed when a collection is created.");
