@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Grpc.Net.Client;
 using MiniMilvus.Contracts;
+using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Launcher;
@@ -40,7 +41,7 @@ public sealed class LimitRequests : IAsyncLifetime
         var options = new GrpcChannelOptions { HttpHandler = Http2Handler.Create(), DisposeHttpClient = true };
         options.MaxReceiveMessageSize = null;
         _channel = GrpcChannel.ForAddress($"http://{Server.Process.GrpcAddress}", options);
-        AssertOk(await CreateAsync(Neighbor));
+        AssertOk(await CreateAsync(Neighbor, []));
         await FillAsync(Texts, rows: 2_300, batch: 100, new string('x', 20_000));
         await FillAsync(Numbers, rows: 250_000, batch: 50_000, text: null);
         await FillAsync(Searched, rows: 16_384, batch: 16_384, text: null);
@@ -167,6 +168,60 @@ public sealed class LimitRequests : IAsyncLifetime
         _ => InsertRowAsync(type, new { }, value, fields: 1),
     };
 
+    public Task<Status> InsertIntoShardsAsync(int shards) =>
+        WithCollectionAsync(async () => (await Client.InsertAsync(RowsOf(Written, first: 0, count: 1000))).Status, shards, []);
+
+    public Task<Status> CreatePartitionsAsync(int partitions, int nameLength) => WithCollectionAsync(async () =>
+    {
+        var status = new Status();
+        for (var existing = 1; existing < partitions; existing++)
+        {
+            AssertOk(status);
+            var name = $"p{existing}".PadRight(nameLength, '_');
+            status = await Client.CreatePartitionAsync(new() { CollectionName = Written, PartitionName = name });
+        }
+
+        return status;
+    });
+
+    /// <summary>Dropping the collection ends the streams on the server.</summary>
+    public async Task<Status> SubscribeAsync(int streams, bool areNamed)
+    {
+        var client = new SubscriptionService.SubscriptionServiceClient(_channel);
+        var calls = new List<AsyncServerStreamingCall<SubscribeResponse>>();
+        var last = await WithCollectionAsync(async () =>
+        {
+            var status = new Status();
+            while (calls.Count < streams)
+            {
+                AssertOk(status);
+                calls.Add(client.Subscribe(new() { CollectionName = Written, Subscription = areNamed ? $"s{calls.Count}" : "" }));
+                Assert.True(await calls[^1].ResponseStream.MoveNext());
+                status = calls[^1].ResponseStream.Current.Status ?? new Status();
+            }
+
+            return status;
+        });
+        foreach (var call in calls)
+        {
+            await call.ResponseStream.ReadAllAsync().CountAsync();
+            call.Dispose();
+        }
+
+        return last;
+    }
+
+    public async Task<Status> ImportFilesAsync(int files)
+    {
+        string[] names = [.. Enumerable.Range(0, files).Select(file => $"{file}.csv")];
+        foreach (var (id, name) in names.Index())
+        {
+            await File.WriteAllLinesAsync(PathOf(name), ["id,v", $"{id},\"[1,2]\""]);
+        }
+
+        return await WithCollectionAsync(() => ImportAsync(names));
+    }
+
     /// <summary>The file is tiny, but its rows are not.</summary>
     public async Task<Status> ImportDefaultsAsync(int bytes)
     {
@@ -237,7 +292,7 @@ public sealed class LimitRequests : IAsyncLifetime
 
     private string PathOf(string file) => Path.Combine(Server.Folder.Data, "import", file);
 
-    private Task<Status> CreateAsync(string collectionName, params object[] more)
+    private Task<Status> CreateAsync(string collectionName, object[] more, int shardsNum = 1)
     {
         object[] fields =
         [
@@ -248,7 +303,7 @@ public sealed class LimitRequests : IAsyncLifetime
         var indexParams = fields.Select(field => JsonSerializer.SerializeToNode(field)!)
             .Where(field => (string?)field["dataType"] == "FloatVector").Select(field => (string?)field["fieldName"])
             .Select(fieldName => new { fieldName, indexName = fieldName, metricType = "L2", indexType = "FLAT" });
-        return PostAsync("collections/create", new { collectionName, schema = new { fields }, indexParams });
+        return PostAsync("collections/create", new { collectionName, schema = new { fields }, indexParams, @params = new { shardsNum } });
     }
 
     private Task<Status> InsertRowAsync(string dataType, object elementTypeParams, object value, int fields)
@@ -298,10 +353,13 @@ public sealed class LimitRequests : IAsyncLifetime
     private Task<Status> InsertAsync(int rows, object[] fields, params FieldData[] columns) =>
         WithCollectionAsync(async () => (await Client.InsertAsync(RowsOf(Written, first: 0, rows, columns))).Status, fields);
 
+    private Task<Status> WithCollectionAsync(Func<Task<Status>> write, params object[] fields) =>
+        WithCollectionAsync(write, shards: 1, fields);
+
     /// <summary>The read makes sure that the query node has taken in the rows too.</summary>
-    private async Task<Status> WithCollectionAsync(Func<Task<Status>> write, params object[] fields)
+    private async Task<Status> WithCollectionAsync(Func<Task<Status>> write, int shards, object[] fields)
     {
-        if (await CreateAsync(Written, fields) is { Code: not 0 } rejected)
+        if (await CreateAsync(Written, fields, shards) is { Code: not 0 } rejected)
         {
             return rejected;
         }
@@ -318,11 +376,17 @@ public sealed class LimitRequests : IAsyncLifetime
         }
     }
 
-    private async Task<Status> ImportAsync(string file)
+    private async Task<Status> ImportAsync(params string[] files)
     {
-        string[][] files = [[file]];
-        var options = new { skip_columns = "pad" };
-        var job = await Server.PostAsync("jobs/import/create", new { collectionName = Written, files, options });
+        var request = new ImportRequest { CollectionName = Written, Files = { files } };
+        request.Options.Add(new KeyValuePair { Key = "skip_columns", Value = "pad" });
+        var created = await Client.ImportAsync(request);
+        if (created.Status.Code != 0)
+        {
+            return created.Status;
+        }
+
+        var job = new { jobId = $"{created.Tasks.Single()}" };
         JsonNode found = null!;
         await BackgroundProcess.WaitAsync([], async () =>
         {
@@ -334,7 +398,7 @@ public sealed class LimitRequests : IAsyncLifetime
             return new Status();
         }
 
-        Assert.Contains(file, reason, StringComparison.Ordinal);
+        Assert.Contains(files[0], reason, StringComparison.Ordinal);
         return new Status { Code = JobFailed, Reason = reason };
     }
 

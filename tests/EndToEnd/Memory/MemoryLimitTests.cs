@@ -10,7 +10,7 @@ namespace MiniMilvus.EndToEnd;
 public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<LimitRequests>
 {
     private const int MiB = 1 << 20;
-    private const int Backpressure = 8, Invalid = 1100, TooLarge = 1102;
+    private const int Backpressure = 8, AtCapacity = 250, Invalid = 1100, TooLarge = 1102;
 
     private static readonly Dictionary<string, Limit> s_limits = new()
     {
@@ -48,11 +48,17 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
         ["word of text_match"] = new((r, n) => r.MatchAsync("text_match", new('a', n)), 1 << 16, (1 << 16) + 1) { AboveGets = Invalid },
         ["crossings"] = new((r, n) => r.RelateAsync(Star(n)), 1_030, 1_050) { BelowGets = TooLarge, AboveGets = Invalid },
         ["triangles at a point"] = new((r, n) => r.RelateAsync(Fan(n)), 150, 170) { AboveGets = Invalid },
+        ["nearby edges"] = new((r, n) => r.RelateAsync(Hatching(n)), 4_400, 4_500) { AboveGets = Invalid },
+        ["subscribers"] = new((r, n) => r.SubscribeAsync(n, areNamed: false), 256, 257) { AboveGets = AtCapacity },
+        ["named subscriptions"] = new((r, n) => r.SubscribeAsync(n, areNamed: true), 64, 65) { AboveGets = AtCapacity },
         ["rows of a delete"] = new((r, n) => r.DeleteAsync(n), 1_000_000, 1_000_001),
         ["rows of a query"] = new((r, n) => r.QueryManyAsync(n), 1_000_000, 1_000_001) { BelowGets = TooLarge },
 
         // The schema. A collection that is accepted gets a row of the largest size.
         ["fields"] = new((r, n) => r.InsertFieldsAsync(n), 64, 65) { AboveGets = Invalid },
+        ["shards"] = new((r, n) => r.InsertIntoShardsAsync(n), 16, 17) { AboveGets = Invalid },
+        ["partitions"] = new((r, n) => r.CreatePartitionsAsync(n, nameLength: 5), 1_024, 1_025) { AboveGets = AtCapacity },
+        ["characters of a name"] = new((r, n) => r.CreatePartitionsAsync(2, nameLength: n), 255, 256) { AboveGets = Invalid },
         ["vector fields"] = new((r, n) => r.InsertVectorsAsync(fields: n, dim: 32_768), 10, 11) { AboveGets = Invalid },
         ["dimensions"] = new((r, n) => r.InsertVectorsAsync(fields: 2, dim: n), 32_768, 32_769) { AboveGets = Invalid },
         ["bytes of a text"] = new((r, n) => r.InsertValueAsync("VarChar", new string('x', n)), 65_535, 65_536) { AboveGets = Invalid },
@@ -60,6 +66,7 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
         ["elements of an array"] = new((r, n) => r.InsertValueAsync("Array", new int[n]), 4_096, 4_097) { AboveGets = Invalid },
 
         // Jobs.
+        ["files of an import"] = new((r, n) => r.ImportFilesAsync(n), 1_024, 1_025) { AboveGets = Invalid },
         ["bytes of a CSV row"] = new((r, n) => r.ImportRowAsync("csv", n), 3 * MiB, 5 * MiB) { AboveGets = LimitRequests.JobFailed },
         ["bytes of a JSON row"] = new((r, n) => r.ImportRowAsync("json", n), 3 * MiB, 9 * MiB) { AboveGets = LimitRequests.JobFailed },
         ["bytes of a Parquet page"] = new((r, n) => r.ImportPageAsync(n), 60 * MiB, 65 * MiB) { AboveGets = LimitRequests.JobFailed },
@@ -110,6 +117,10 @@ public sealed class MemoryLimitTests(LimitRequests requests) : IClassFixture<Lim
         var points = Enumerable.Range(0, vertices).Select(i => FormattableString.Invariant($"{Math.Cos(2.9 * i)} {Math.Sin(2.9 * i)}"));
         return $"LINESTRING ({string.Join(", ", points)})";
     }
+
+    /// <summary>Parallel lines whose bounding boxes all overlap, which takes about the square of their number in comparisons.</summary>
+    private static string Hatching(int lines) =>
+        $"MULTILINESTRING ({string.Join(", ", Enumerable.Range(0, lines).Select(i => $"({i}e-3 0, {i + 50_000}e-3 50)"))})";
 
     private static string Fan(int triangles) =>
         $"MULTIPOLYGON ({string.Join(", ", Enumerable.Range(0, triangles).Select(i => $"((0 0, {2 * i} 9, {(2 * i) + 1} 9, 0 0))"))})";
